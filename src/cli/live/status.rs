@@ -145,7 +145,7 @@ fn returned_of(returned: &Returned, now: Time) -> StatusReturned {
 }
 
 fn row(world: &World, facts: &Facts, service: &Service, health: &Health, now: Time) -> StatusService {
-    let changed = changed_since_good(world, &GroupKey::of(service), service).filter(|changed| changed.has_parts);
+    let changed = changed_since_good(world, service).filter(|changed| changed.has_parts);
     let error = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
     let error = error.or_else(|| world.membership(service)?.trouble);
     StatusService {

@@ -76,7 +76,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     {
         // A journal that cannot be read costs only the remedy of a rollback.
         for _ in 0..ROUNDS {
-            let TargetSearch::Needs(wants) = way_back(&world, &Facts::default(), &group, &service) else { break };
+            let TargetSearch::Needs(wants) = way_back(&world, &Facts::default(), &service) else { break };
             if session.need_journal(&mut world).await.is_err() {
                 break;
             }

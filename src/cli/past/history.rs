@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use pinnace_core::history::{TimelineEntry, external_events, timeline};
+use pinnace_core::history::{TimelineEntry, external_event_queries, external_events, timeline};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::GroupHistory;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
@@ -94,6 +94,7 @@ pub async fn read_timeline(
     world.apply(Observation::Events(logged), now);
     let unwatched = cluster.unwatched(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
     world.apply(Observation::Unwatched(unwatched), now);
+    cluster.learn(&external_event_queries(world, now), world, &mut Facts::default()).await?;
     let fresh = external_events(world, world.events(), now);
     world.apply(Observation::Events(fresh.clone()), cluster.docker.clock().now());
     if !cluster.docker.is_read_only()

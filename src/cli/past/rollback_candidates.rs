@@ -46,7 +46,7 @@ impl Candidates {
         let unread = queries(world, group, &service, &facts);
         session.cluster.learn(&unread, world, &mut facts).await?;
         let now = session.cluster.docker.clock().now();
-        let list = |world: &World, facts: &Facts| earlier(world, group, &service, facts, now);
+        let list = |world: &World, facts: &Facts| earlier(world, &service, facts, now);
         // The first answers say whether the registry counts pulls.
         for most in [FEW_PULLS, LOOKED_UP] {
             let asked = |facts: &Facts| {
@@ -67,7 +67,7 @@ impl Candidates {
         }
         let images = list(world, &facts);
         let builds = builds_apart(images.iter().map(|one| one.places.image.as_str()), &facts);
-        Ok(Self { images, rows: revision_list(world, group, &service, &facts, now), facts, builds })
+        Ok(Self { images, rows: revision_list(world, &service, &facts, now), facts, builds })
     }
 
     pub fn images(&self) -> Vec<HistoryCandidate> {

@@ -1,26 +1,23 @@
 //! Rollback candidates: every image that a service is known to have had, newest first, then
 //! immutable tags of its repository.
-//!
-//! The sources are the journal's changes, the observations of consoles and `pinnace record`, the service's task history
-//! and the engine's previous spec. Each image has one entry: identified by its digest if known, else by its text.
+//! Each image has one entry: identified by its digest if known, else by its text.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::history::{CandidateSource, RollbackTarget, evidence, nodes_that_ran, steps, unread};
+use super::evidence::of_image;
+use super::past::Past;
+use crate::history::{CandidateSource, RollbackTarget, nodes_that_ran, past_queries};
 use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, tags};
-use crate::journal::ExternalEventKind;
 use crate::plan::StepState;
 use crate::reference::commit::CommitForm;
 use crate::reference::tag::{constancy, family};
 use crate::reference::{Digest, ImageRef, digest_of, same};
-use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
+use crate::swarm::{EditableFields, GroupKey, Service, TaskState, with_image};
 use crate::time::{Time, age};
-use crate::timeline::{Run, RunVerdict};
+use crate::timeline::RunVerdict;
 use crate::world::World;
 
-/// The maximum number of changes that are searched.
-pub const CHANGES: usize = 50;
 /// The maximum number of tags that are offered.
 const TAGS: usize = 50;
 
@@ -85,8 +82,8 @@ impl EngineCopy {
 
 /// Lists the rollback candidates: first every image that the service is known to have had, in the order of [`known`],
 /// then immutable tags of the same families, those of the current family first.
-pub fn earlier(world: &World, group: &GroupKey, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
-    let mut all = known(world, group, service, now);
+pub fn earlier(world: &World, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
+    let mut all = known(world, service, now);
     let offered = offered(service, facts, &all);
     all.extend(offered);
     all
@@ -95,35 +92,13 @@ pub fn earlier(world: &World, group: &GroupKey, service: &Service, facts: &Facts
 /// Returns the queries that are needed before the list of candidates is complete. Queries about a
 /// single candidate are in [`wants_of`].
 pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
-    let history = world.history(group);
-    let mut wants = unread(history, history.newest_first().take(CHANGES));
-    if !world.knows_journal() {
-        wants.insert(FactQuery::Journal);
-    }
-    if !history.knows_sightings() {
-        wants.insert(FactQuery::ExternalDeploys(group.clone()));
-    }
-    if !world.knows_history(&service.id) {
-        wants.insert(FactQuery::Tasks(service.id.clone()));
-    }
-    wants.extend(world.release_query(group));
-    wants.extend(needs_events(world, service).then_some(FactQuery::EngineEvents));
+    let mut wants = past_queries(world, group, service);
     if let Ok(image) = ImageRef::parse(service.image())
         && !facts.tags(image.repository()).answered()
     {
         wants.insert(FactQuery::Tags(image.repository().to_owned()));
     }
     wants
-}
-
-/// Returns whether Docker's unread events may excuse failures, or know the image of a previous spec that was overwritten.
-pub(super) fn needs_events(world: &World, service: &Service) -> bool {
-    if world.knows_service_events() {
-        return false;
-    }
-    let is_overwritten = service.previous.is_some() && !service.has_new_revision();
-    let may_explain_failures = is_overwritten || world.used_by(service).next().is_some();
-    service.has_scheduler() || (may_explain_failures && world.timeline(service).runs.iter().any(Run::has_failed))
 }
 
 /// Returns the queries for one candidate: the image's availability, and its build.
@@ -154,92 +129,54 @@ pub fn date_queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
 
 /// Lists every image that the service is known to have had: the current one first, then those that ran, those that ran
 /// and failed later, those of which nothing is known and those that failed, each newest first.
-pub fn known(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<RollbackCandidate> {
-    let mut all: Vec<RollbackCandidate> =
-        traces(world, group, service, now).into_iter().map(|trace| trace.judged(world, group, service)).collect();
-    all.sort_by_key(|one| (!one.is_now, one.fared.rank(), std::cmp::Reverse(one.last)));
+pub fn known(world: &World, service: &Service, now: Time) -> Vec<RollbackCandidate> {
+    let past = Past::of(world, service);
+    let mut all = Vec::new();
+    for deploy in past.images() {
+        let RollbackTarget { places, source, .. } = past.image_target(deploy);
+        let is_now = deploy.until.is_none();
+        let places = if is_now { service.places.clone() } else { places };
+        all.push(RollbackCandidate {
+            digest: digest_of(deploy.image),
+            nodes: nodes_that_ran(world, &past.group, deploy.image),
+            is_now,
+            ..RollbackCandidate::new(places, source, deploy.until.or(Some(now)), outcome(&past, deploy.image))
+        });
+    }
+    all.sort_by_key(|candidate| (!candidate.is_now, candidate.fared.rank()));
     all
 }
 
-/// Returns whether the service is known to have had another image than the present one. Nothing is weighed for it, so
-/// that it can be asked for every frame.
-pub fn had_others(world: &World, group: &GroupKey, service: &Service, now: Time) -> bool {
-    traces(world, group, service, now).iter().any(|trace| !same(&trace.places.image, service.image()))
-}
-
-/// Returns the images that the service had before the present one, the last first. Nothing is weighed for it.
-pub(crate) fn replaced_targets(world: &World, group: &GroupKey, service: &Service) -> Vec<RollbackTarget> {
-    let mut traces = traces(world, group, service, world.heard.unwrap_or_default());
-    traces.retain(|trace| !same(&trace.places.image, service.image()));
-    traces.sort_by_key(|trace| std::cmp::Reverse(trace.until));
-    let target = |trace: RunEvidence| RollbackTarget::of_image(trace.places, trace.source, trace.until);
-    traces.into_iter().map(target).collect()
-}
-
-/// Collects what is known of each image that the service had.
-fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<RunEvidence> {
-    let mut traces = EvidenceList { list: Vec::new() };
-    let since = service.last_update();
-    let first = traces.note(&service.places, CandidateSource::Now);
-    first.until = Some(now);
-    let (steps, _) = steps(world, group, service);
-    // Each change started the run of one image and ended that of another.
-    // The spec's images with their ends, then that which the next newer change replaced.
-    let previous = service.previous.as_ref().map(|previous| (previous.image.as_str(), since));
-    // Of the present image, the journal does not know when it stopped working.
-    let mut ends: Vec<(&str, Option<Time>)> = [(service.image(), None)].into_iter().chain(previous).collect();
-    for step in &steps {
-        let at = step.at();
-        let source = || CandidateSource::Change(step.entry.slot.change.clone());
-        let after = traces.note(&step.after, source());
-        if matches!(step.state, StepState::Done) {
-            // Where another tool brought a further image in between, the end is not known.
-            after.was(at, ends.iter().find(|(image, _)| same(image, &step.after.image)).and_then(|(_, end)| *end));
-            ends = vec![(&step.before.image, at)];
-        } else {
-            after.until = after.until.max(at);
-        }
-        let before = traces.note(&step.before, source());
-        before.until = before.until.max(at);
+fn outcome(past: &Past<'_>, image: &str) -> ImageRunOutcome {
+    let Past { world, service, .. } = *past;
+    let is_up = world.health(&service.id).is_some_and(|health| health.fresh > 0 && !health.state.is_trouble());
+    if is_up && same(image, service.image()) {
+        return ImageRunOutcome::Runs;
     }
-    for seen in world.history(group).sightings().filter(|seen| seen.service_id == service.id) {
-        let trace = traces.note(&seen.places, CandidateSource::Seen(seen.by.clone()));
-        // Between two observations another image may have run.
-        trace.until = trace.until.max(seen.at);
-    }
-    if let Some(previous) = &service.previous {
-        let trace = traces.note(previous, CandidateSource::EnginePrevious);
-        trace.until = trace.until.max(since);
-    }
-    // How long a task ran is for the timeline to say, through the evidence.
-    for task in world.tasks(&service.id).iter().filter(|task| !task.image.is_empty()) {
-        let trace = traces.note(&task.places, CandidateSource::OldTask);
-        let end = if task.state == TaskState::Running { Some(now) } else { task.since };
-        // It may outlive its image in the spec, such as in a paused rollout or on a node that is down.
-        let replaced = since.filter(|_| !same(&task.image, service.image()));
-        let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
-        trace.until = trace.until.max(end);
-    }
-    for (release, spec) in world.releases(group).worked(&service.name) {
-        let trace = traces.note(&spec.places, CandidateSource::Release(release.number));
-        trace.until = trace.until.max(release.reached);
-    }
-    for event in world.events() {
-        if let ExternalEventKind::Deployed { service_id, from, .. } = &event.what
-            && *service_id == service.id
-            && !from.is_empty()
-        {
-            let source = CandidateSource::Seen("this machine".to_owned());
-            let trace = traces.note(&with_image(&service.places, from, None), source);
-            trace.until = trace.until.max(Some(event.at));
+    let evidence = of_image(past, image);
+    let mut longest = evidence.longest;
+    // A change saw it work, and the next deploy ended that.
+    for (next, deploy) in past.pairs().filter(|(_, deploy)| same(deploy.image, image)) {
+        if !next.or_earlier && deploy.change.is_some_and(|change| change.state == StepState::Done) {
+            longest = longest.max(Some(next.at.since(deploy.at)).filter(|span| !span.is_zero()));
         }
     }
-    for (image, at) in world.replaced_images(&service.id) {
-        let source = CandidateSource::Seen("Docker's events".to_owned());
-        let trace = traces.note(&with_image(&service.places, image, None), source);
-        trace.until = trace.until.max(Some(at));
+    let mut tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image)).peekable();
+    let never_started =
+        tasks.peek().is_some() && tasks.all(|task| task.exit_code.is_none() && task.state != TaskState::Running);
+    match evidence.verdict {
+        RunVerdict::Ran if evidence.in_sibling => ImageRunOutcome::InSibling,
+        RunVerdict::Ran if evidence.failed_last => ImageRunOutcome::RanThenFailed(longest),
+        RunVerdict::Ran => ImageRunOutcome::Ran(longest),
+        RunVerdict::NotKnown => ImageRunOutcome::Unknown,
+        RunVerdict::FailedHere if never_started => ImageRunOutcome::NeverStarted,
+        RunVerdict::FailedHere => ImageRunOutcome::Failed,
     }
-    traces.list
+}
+
+/// Lists the images that the service is known to have had, the present one first. Nothing is weighed for it.
+pub fn images_had<'a>(world: &'a World, service: &'a Service) -> Vec<&'a str> {
+    Past::of(world, service).images().into_iter().map(|deploy| deploy.image).collect()
 }
 
 /// Lists immutable tags of the repository that are not in `known`.
@@ -294,78 +231,6 @@ fn is_newer(image: &str, than: &str) -> bool {
     };
     let tag = ImageRef::parse(image).ok().and_then(|image| image.tag).unwrap_or_default();
     numbers(&tag) > numbers(than)
-}
-
-/// The collected evidence of one image in a service.
-struct RunEvidence {
-    places: EditableFields,
-    source: CandidateSource,
-    until: Option<Time>,
-    span: Option<Duration>,
-}
-
-/// The evidence of all images. The first source that names an image becomes its source, so the best source comes first.
-struct EvidenceList {
-    list: Vec<RunEvidence>,
-}
-
-impl EvidenceList {
-    fn note(&mut self, places: &EditableFields, source: CandidateSource) -> &mut RunEvidence {
-        let known = self.list.iter().position(|trace| same(&trace.places.image, &places.image));
-        let at = known.unwrap_or_else(|| {
-            let places = places.clone();
-            self.list.push(RunEvidence { places, source: source.clone(), until: None, span: None });
-            self.list.len() - 1
-        });
-        let trace = &mut self.list[at];
-        // The current image is listed with its origin, not with the spec as its source.
-        if trace.source == CandidateSource::Now {
-            trace.source = source;
-        }
-        trace
-    }
-}
-
-impl RunEvidence {
-    /// Adds a period in which the image ran; either end may be unknown.
-    fn was(&mut self, from: Option<Time>, until: Option<Time>) {
-        self.until = self.until.max(until).max(from);
-        // A single observation gives no run time.
-        let span = from.zip(until).map(|(from, until)| until.since(from)).filter(|span| !span.is_zero());
-        self.span = self.span.max(span);
-    }
-
-    fn judged(self, world: &World, group: &GroupKey, service: &Service) -> RollbackCandidate {
-        let text = &self.places.image;
-        let is_now = same(text, service.image());
-        let tasks: Vec<_> = world.tasks(&service.id).iter().filter(|task| same(text, &task.image)).collect();
-        let up = world.health(&service.id).is_some_and(|health| health.fresh > 0 && !health.state.is_trouble());
-        let past = evidence(world, group, service, text);
-        let fared = if is_now && up {
-            ImageRunOutcome::Runs
-        } else {
-            let span = self.span.max(past.longest);
-            match past.verdict {
-                RunVerdict::Ran if past.in_sibling => ImageRunOutcome::InSibling,
-                RunVerdict::Ran if past.failed_last => ImageRunOutcome::RanThenFailed(span),
-                RunVerdict::Ran => ImageRunOutcome::Ran(span),
-                RunVerdict::NotKnown => ImageRunOutcome::Unknown,
-                RunVerdict::FailedHere => {
-                    let started = |task: &&Task| task.exit_code.is_some() || task.state == TaskState::Running;
-                    let none = !tasks.is_empty() && !tasks.iter().any(started);
-                    if none { ImageRunOutcome::NeverStarted } else { ImageRunOutcome::Failed }
-                }
-            }
-        };
-        let digest = digest_of(text);
-        let nodes = nodes_that_ran(world, group, text);
-        RollbackCandidate {
-            digest,
-            nodes,
-            is_now,
-            ..RollbackCandidate::new(self.places, self.source, self.until, fared)
-        }
-    }
 }
 
 impl RollbackCandidate {
@@ -523,8 +388,8 @@ pub(super) mod tests {
     use crate::journal::{ChangeSlot, SlotContent};
     use crate::plan::{ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact};
     use crate::sample;
-    use crate::swarm::SpecField;
     use crate::swarm::id::ChangeId;
+    use crate::swarm::{SpecField, Task};
     use crate::text::hash::hex;
     use crate::world::Observation;
 
@@ -649,7 +514,7 @@ pub(super) mod tests {
         }
 
         fn list(&self, facts: &Facts) -> Vec<(String, String, &'static str)> {
-            let all = earlier(&self.world, &self.group, &self.service, facts, sample::NOW);
+            let all = earlier(&self.world, &self.service, facts, sample::NOW);
             let row = |one: RollbackCandidate| {
                 let tag =
                     one.places.image.trim_start_matches("r/web:").split('@').next().unwrap_or_default().to_owned();
@@ -692,14 +557,14 @@ pub(super) mod tests {
             tale.list(&Facts::default()),
             [
                 row("5 running", "OldTask", "digest"),
-                row("4 ran 2d+", "change-3", "digest"),
-                row("2 ran 2d+", "change-3", "digest"),
+                row("4 ran 1d+", "change-3", "digest"),
+                row("2 ran 1d+", "change-3", "digest"),
                 row("1 not known", "change-1", "tag only"),
                 row("6 never started", "OldTask", "digest"),
                 row("3 failed", "change-2", "digest"),
             ]
         );
-        let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+        let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         let nodes = |tag: &str| all.iter().find(|one| one.is_meant(tag)).unwrap().nodes.clone();
         assert_eq!((nodes("4"), nodes("2"), nodes("6")), (vec!["a".to_owned()], vec!["a".to_owned()], vec![]));
     }
@@ -721,7 +586,7 @@ pub(super) mod tests {
             tale.list(&Facts::default())[1..],
             [row("2 ran", "Seen(\"ops\")", "digest"), row("1 ran", "Seen(\"ops\")", "digest")]
         );
-        let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+        let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         assert_eq!(all[2].nodes, ["b"]);
     }
 
@@ -741,7 +606,7 @@ pub(super) mod tests {
         tale.change(40, &pinned("2"), StepState::Done, Some("amd"));
         tale.change(30, &pinned("3"), StepState::Done, None);
         tale.change(20, &pinned("4"), StepState::Done, Some("arm"));
-        let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+        let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         let platforms = |tag: &str| {
             let places = &all.iter().find(|one| one.is_meant(tag)).unwrap().places;
             places.platforms.value.as_ref().map(|value| value[0]["OS"].as_str().unwrap().to_owned())
@@ -780,7 +645,7 @@ pub(super) mod tests {
     fn a_person_names_it_by_text_tag_digest_or_its_beginning() {
         let mut tale = HistorySample::of(&pinned("1"));
         tale.change(20, &pinned("2"), StepState::Done, None);
-        let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+        let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         let digest = digest_of(&pinned("1")).unwrap();
         let short = format!("@{}", digest.short());
         for text in [&pinned("1"), "r/web:1", "1", digest.as_str(), &short] {
@@ -804,7 +669,7 @@ pub(super) mod tests {
         tale.seen();
         tale.tasks(Vec::new());
         let last = |tale: &HistorySample, tag: &str| {
-            let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+            let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
             let one = all.into_iter().find(|one| one.is_meant(tag)).unwrap();
             (one.last, one.fared)
         };
@@ -826,7 +691,7 @@ pub(super) mod tests {
         let lacked = Task { error: format!("No such image: {}", pinned("1")).into(), ..lacked };
         tale.tasks(vec![lacked.clone()]);
         let fared = |tale: &HistorySample| {
-            let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
+            let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
             all.into_iter().find(|one| one.is_meant("1")).unwrap().fared
         };
         assert!(matches!(fared(&tale), ImageRunOutcome::Ran(_)), "{:?}", fared(&tale));

@@ -5,11 +5,11 @@ use crate::history::{CandidateSource, Revision, describe_edits};
 use crate::journal::ChangeEntry;
 use crate::plan::StepState;
 use crate::reference::{apart, same};
-use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task, UpdateState};
+use crate::swarm::{GroupKey, RollbackOrigin, Service, SpecDifference, Task};
 use crate::text::clean;
 use crate::time::Time;
 use crate::timeline::limits::SLACK;
-use crate::world::{ServiceEventKind, World};
+use crate::world::World;
 
 #[derive(Clone, Debug)]
 pub struct DockerRollback<'a> {
@@ -82,17 +82,6 @@ impl<'a> DockerRollback<'a> {
 /// Returns whether a write that replaced no task, such as a scaling, has cleared the engine's account of the last rollout.
 pub(crate) fn has_forgotten_rollout(service: &Service) -> bool {
     service.update.is_none() && service.previous.is_some() && !service.has_new_revision()
-}
-
-/// Returns whether the events show that this rollout was a rollback.
-pub(crate) fn has_forgotten_rollback(world: &World, service: &Service) -> bool {
-    if !has_forgotten_rollout(service) {
-        return false;
-    }
-    let mut events = world.remembered_events().iter().rev().filter(|event| event.service == service.id);
-    let last =
-        events.find_map(|event| if let ServiceEventKind::Rollout(state) = &event.kind { Some(state) } else { None });
-    matches!(last, Some(UpdateState::RollbackStarted | UpdateState::RollbackPaused | UpdateState::RollbackCompleted))
 }
 
 /// Returns whether a change was taking something back when the service's last update began.

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::service_steps::unit_of;
-use super::{ServiceChangeEntry, in_force, known, rebuilt, steps};
+use super::earlier_fields::fields_after;
+use super::past::Past;
+use super::{in_force, rebuilt, unread};
 use crate::image::registry::FactQuery;
+use crate::journal::{ChangeEntry, ServiceChange};
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
 use crate::plan::StepState;
 use crate::reference::tag::constancy;
@@ -80,18 +82,21 @@ impl Drift {
 pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service) -> Option<Drift> {
     let (key, pinned) = in_force.effective(group, service)?;
     // What a change is replacing has not drifted. Without its record, nobody knows what that is.
-    let replaces = |entry| !matches!(unit_of(world, group, entry, service), Ok(None));
-    if world.history(group).unfinished().is_some_and(replaces) {
+    let history = world.history(group);
+    let replaces = |entry: &ChangeEntry| {
+        entry.update_of(&service.id).is_some() || (entry.record.is_none() && !history.is_gone(entry))
+    };
+    if history.unfinished().is_some_and(replaces) {
         return None;
     }
     let floating = in_force.rules_for(group, service).floating.unwrap_or(false);
-    let (steps, _) = steps(world, group, service);
+    let steps: Vec<ServiceChange<'_>> = history.updates_of(&service.id).collect();
     let done = steps.iter().find(|step| step.state == StepState::Done);
     // The image that the pin's change left is what the pin resolved to, with digest. A
     // floating pin is held to its tag only.
-    let fixed = done.filter(|step| !floating && (pinned == MANIFEST || means(pinned, &step.after.image)));
+    let fixed = done.filter(|step| !floating && (pinned == MANIFEST || means(pinned, &step.image.to.image)));
     let due = match fixed {
-        Some(step) => step.after.image.clone(),
+        Some(step) => step.image.to.image.clone(),
         None if pinned == MANIFEST => return None,
         None => pinned.to_owned(),
     };
@@ -101,26 +106,24 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
         return None;
     }
     let since = service.last_update();
-    let known = known(world, group, service, world.heard.unwrap_or_default());
-    let right = known.iter().find(|one| is_right(&due, &one.places.image)).and_then(|one| one.last);
-    // Its last task ended a little after the update that replaced it.
-    let right = right.map(|right| since.map_or(right, |since| right.min(since)));
+    let past = Past::of(world, service);
+    let right = past.deploys.iter().find(|deploy| is_right(&due, deploy.image)).and_then(|deploy| deploy.until);
     let by = match steps.first() {
         // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
-        Some(step) if step.after.image == has => DriftAuthor::Change(step.entry.slot.name()),
+        Some(step) if step.image.to.image == has => DriftAuthor::Change(step.entry.slot.name()),
         _ => likely_author(service),
     };
-    let places = fixed.map(|step| step.after.clone());
+    let places = fixed.map(|step| fields_after(history, service, step));
     Some(Drift { key: key.clone(), due, places, has: has.to_owned(), since, right, by })
 }
 
 /// Returns whether an image is a further build under the moving tag of a pin. A pin without a digest holds none of those back.
-fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChangeEntry<'_>]) -> bool {
+fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChange<'_>]) -> bool {
     let Some(tag) = ImageRef::parse(pinned).ok().filter(|pin| pin.digest.is_none()).and_then(|pin| pin.tag) else {
         return false;
     };
-    let was_refreshed = |step: &ServiceChangeEntry<'_>| {
-        let (before, after) = (&step.before.image, &step.after.image);
+    let was_refreshed = |step: &ServiceChange<'_>| {
+        let (before, after) = (&step.image.from.image, &step.image.to.image);
         bare(before) == bare(pinned)
             && bare(after) == bare(pinned)
             && digest_of(before).is_some()
@@ -128,7 +131,7 @@ fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChangeEntry<'_>]) -> 
     };
     bare(pinned) == bare(has)
         && (constancy(&tag).floats() || steps.iter().any(was_refreshed))
-        && !steps.iter().any(|step| same(&step.before.image, has))
+        && !steps.iter().any(|step| same(&step.image.from.image, has))
 }
 
 /// Returns the drift like [`of`], from the pins in force as far as they were read.
@@ -143,9 +146,9 @@ pub fn in_group(world: &World, group: &GroupKey, wants: &mut BTreeSet<FactQuery>
     let mut drifted = BTreeMap::new();
     for service in world.members(group).filter(|service| pins.effective(group, service).is_some()) {
         // The digest that a pin resolved to is in the record of the change that set it.
-        let (known, unread) = steps(world, group, service);
-        if known.iter().all(|step| step.state != StepState::Done) {
-            wants.extend(unread);
+        let history = world.history(group);
+        if history.updates_of(&service.id).all(|change| change.state != StepState::Done) {
+            wants.extend(unread(history, history.unread_changes()));
         }
         drifted.extend(of(world, group, &pins, service).map(|drift| (service.id.clone(), drift.due)));
     }

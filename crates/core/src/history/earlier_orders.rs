@@ -1,6 +1,6 @@
 //! Whether a service was start-first when it had an earlier image. Tasks keep no copy of policies.
 
-use super::service_steps::unit_of;
+use crate::journal::ServiceChange;
 use crate::reference::same;
 use crate::swarm::{GroupKey, Service, StartFirst, UPDATE_POLICY};
 use crate::world::World;
@@ -21,8 +21,7 @@ pub(crate) fn earlier_orders(world: &World, group: &GroupKey, service: &Service,
     }
 
     let nearest = orders;
-    for entry in world.history(group).newest_first() {
-        let Ok(Some((step, _))) = unit_of(world, group, entry, service) else { continue };
+    for ServiceChange { image: step, .. } in world.history(group).updates_of(&service.id) {
         let mut edits = step.rewrite.iter().flat_map(|rewrite| &rewrite.settings).chain(&step.edits);
         if let Some(edit) = edits.find(|edit| edit.path == UPDATE_POLICY) {
             orders.on_update = edit.before.as_ref().is_some_and(|policy| policy["Order"] == "start-first");

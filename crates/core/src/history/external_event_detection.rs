@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::remembered_events;
 use super::rewrites::is_by_deploy;
-use super::service_update::{ServiceUpdate, TOLERANCE};
+use super::service_update::ServiceUpdate;
 use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
 use crate::journal::{
@@ -17,6 +17,7 @@ use crate::journal::{
 use crate::plan::{SpecEdit, StepState, Target};
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeId, NodeState, Service, member_of};
 use crate::time::Time;
+use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{FormerService, NodeEdit, Removal, World};
 
 /// The result of a look at the swarm for what happened without pinnace.
@@ -24,7 +25,7 @@ use crate::world::{FormerService, NodeEdit, Removal, World};
 pub(crate) struct EventSearch {
     /// The events that are not known yet, the oldest first.
     pub events: Vec<ExternalEvent>,
-    /// The queries for the records that say who made the last updates of services, where the engine does not say when.
+    /// The queries for the records that say who made an update, and for the tasks that show what it changed.
     pub queries: BTreeSet<FactQuery>,
 }
 
@@ -32,6 +33,11 @@ pub(crate) struct EventSearch {
 /// was read.
 pub fn external_events(world: &World, known: &[ExternalEvent], now: Time) -> Vec<ExternalEvent> {
     search_events(world, known, now).events
+}
+
+/// Returns the queries that have to be answered before [`external_events`] finds all.
+pub fn external_event_queries(world: &World, now: Time) -> BTreeSet<FactQuery> {
+    search_events(world, world.events(), now).queries
 }
 
 /// Looks for events like [`external_events`], and for the records that are still missing, in one pass over the services.
@@ -57,6 +63,9 @@ pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -
     }
     found.extend(world.former_services().iter().flat_map(|former| of_former(world, &known, former)));
     found.extend(remembered_events::untold(world, &known, &found));
+    let mut deploys = remembered_events::untold_deploys(world, &found, &mut queries);
+    deploys.retain(|event| !known.would_drop(event.at));
+    found.append(&mut deploys);
     found.sort_by_key(|event| event.at);
     found.retain(|event| !known.has(event));
     EventSearch { events: found, queries }
@@ -86,7 +95,7 @@ fn of_update(
     update: Option<ServiceUpdate<'_>>,
 ) -> Option<ExternalEvent> {
     let update = update.filter(|update| !update.is_known(known))?;
-    let is_ours = update.is_explained(world, TOLERANCE) || update.may_be_pruned(world);
+    let is_ours = update.is_explained(world, WRITE_TOLERANCE) || update.may_be_pruned(world);
     (!is_ours).then(|| update.event(service))
 }
 
@@ -102,7 +111,8 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Opt
     }
     let engine_at = Some(service.clock_offset.to_swarm(at));
     // Names are unique: the removal of an earlier service came first, and was only seen a moment later.
-    let removal = known.removal_before(service).filter(|removal| *removal >= at && removal.since(at) <= TOLERANCE);
+    let removal =
+        known.removal_before(service).filter(|removal| *removal >= at && removal.since(at) <= WRITE_TOLERANCE);
     let at = removal.map_or(at, |removal| Time(removal.0 + 1));
     let when = EventTime { at, engine_at, is_seen_time: false };
     let image = first_image(world, service).unwrap_or_default();
@@ -158,16 +168,6 @@ fn existence(service: &Service, action: ServiceAction, image: &str, when: EventT
     ExternalEvent { at, engine_at, is_seen_time, by: String::new(), what }
 }
 
-/// Returns when another tool brought a service its present image, as the engine or an event shows it; `None` if a change
-/// did, or if that is not known.
-pub(super) fn external_deploy(world: &World, group: &GroupKey, service: &Service) -> Option<Time> {
-    let is_it = |update: &ServiceUpdate<'_>| update.brought(service) && !update.is_explained(world, TOLERANCE);
-    let last = ServiceUpdate::last(group, service, world.seen_edit(service)).filter(is_it);
-    // After a restart of the tasks, only the event still shows the deploy.
-    let newest = world.events().iter().rev().filter_map(ServiceUpdate::of).find(is_it);
-    last.into_iter().chain(newest).map(|update| update.when.at).max()
-}
-
 /// Returns whether a change explains an event. An event may be `early` by so much before the change began.
 pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration) -> bool {
     if let Some(update) = ServiceUpdate::of(event) {
@@ -195,7 +195,7 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
             continue;
         }
         let Some(record) = &entry.record else { return !history.is_gone(entry) };
-        let is_open = slot.ended().is_none_or(|ended| event.at.since(ended) <= TOLERANCE);
+        let is_open = slot.ended().is_none_or(|ended| event.at.since(ended) <= WRITE_TOLERANCE);
         let edits = node_edits(entry, record, id, path);
         let is = |value: &Option<Value>| value.as_ref().is_some_and(|value| value == value_then);
         if is_open && edits.iter().any(|(_, edit)| is(&edit.before) || is(&edit.after)) {
@@ -215,7 +215,7 @@ fn was_being_labelled(world: &World, node: &NodeId, at: Time) -> bool {
         let had_begun = !slot.is_unbegun() && slot.created.or(slot.labels.at).is_some_and(|began| began <= at);
         let mut steps = entry.record.iter().flat_map(|record| record.plan.active()).filter_map(|(_, step)| step.node());
         had_begun
-            && slot.ended().is_none_or(|ended| at.since(ended) <= TOLERANCE)
+            && slot.ended().is_none_or(|ended| at.since(ended) <= WRITE_TOLERANCE)
             && steps.any(|step| step.node == *node && step.edits_labels())
     })
 }

@@ -34,7 +34,7 @@ pub fn needed_image_queries(world: &World, services: &[&Service]) -> BTreeSet<Fa
 pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutline]) -> BTreeMap<String, NeededImage> {
     let mut all: BTreeMap<String, NeededImage> = BTreeMap::new();
     for service in services {
-        let had = earlier(world, &GroupKey::of(service), service, &Facts::default(), world.heard.unwrap_or_default());
+        let had = earlier(world, service, &Facts::default(), world.heard.unwrap_or_default());
         let had =
             had.iter().filter(|one| one.source != CandidateSource::Registry && one.fared != ImageRunOutcome::Failed);
         let tasks = world.tasks(&service.id).iter().filter(|task| task.state == TaskState::Running);

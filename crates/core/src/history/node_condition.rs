@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use super::external_event_detection::{node_edits, value_left};
-use super::service_update::TOLERANCE;
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, operator_name};
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, Node, NodeId, NodeState};
 use crate::text::clean;
 use crate::time::{Time, age};
+use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::World;
 
 /// A condition in which a node takes no new tasks.
@@ -144,7 +144,7 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
     let took_task = newest_task(world, &node.id);
     let is_superseded = |entry: &ChangeEntry| {
         let ended = entry.slot.written.or(entry.slot.created).filter(|_| entry.slot.labels.state.is_terminal());
-        ended.zip(found_other.max(took_task)).is_some_and(|(ended, at)| at.since(ended) > TOLERANCE)
+        ended.zip(found_other.max(took_task)).is_some_and(|(ended, at)| at.since(ended) > WRITE_TOLERANCE)
     };
     if let Some(entry) = entry.filter(|entry| !is_superseded(entry)) {
         let labels = &entry.slot.labels;

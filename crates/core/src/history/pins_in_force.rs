@@ -1,10 +1,25 @@
 //! The pins in force: the pin document of the group's last successful change.
 
+use crate::change::ChangeState;
+use crate::journal::ChangeEntry;
 use crate::pins::{self, PinDoc};
-use crate::swarm::GroupKey;
+use crate::swarm::{GroupKey, Service};
 use crate::world::World;
 
 /// Returns the pin document in force; empty if there is none, or its record was not read yet.
 pub fn in_force(group: &GroupKey, world: &World) -> PinDoc {
     world.history(group).pins().ok().flatten().map(pins::read).unwrap_or_default()
+}
+
+/// Returns the change that gave a service the pin that it has, as far as the records were read.
+pub(crate) fn pinned_by<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Option<&'a ChangeEntry> {
+    let pin_in = |text: Option<&str>| {
+        let doc = text.map(pins::read).unwrap_or_default();
+        doc.effective(group, service).map(|(_, pin)| pin.to_owned())
+    };
+    world.history(group).newest_first().find(|entry| {
+        let Some(record) = entry.record.as_ref().filter(|record| record.plan.changes_pins()) else { return false };
+        entry.slot.labels.state == ChangeState::Done
+            && pin_in(record.plan.pins_before.as_deref()) != pin_in(record.plan.pins_after.as_deref())
+    })
 }

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use super::service_steps::{ServiceChangeEntry, steps};
+use super::unread;
 use crate::image::registry::{FactQuery, Facts, LocalImage, is_answered};
-use crate::plan::{ImageStep, Rebuilt};
+use crate::journal::ServiceChange;
+use crate::plan::Rebuilt;
 use crate::reference::{Digest, ImageRef, is_equivalent};
 use crate::swarm::{GroupKey, Node, NodeId, STACK_IMAGE, Service, Task, TaskState, candidates};
 use crate::world::World;
@@ -84,35 +85,26 @@ pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     if !has_id(service) {
         return ImageRef::parse(service.image()).ok().filter(|image| !image.is_id());
     }
-    let (steps, _) = steps(world, &GroupKey::of(service), service);
-    let named =
-        steps.iter().find_map(|step| image_step(step, service)?.rebuilt.as_ref()).map(|rebuilt| rebuilt.name.as_str());
+    let mut changes = world.history(&GroupKey::of(service)).updates_of(&service.id);
+    let named = changes.find_map(|change| Some(change.image.rebuilt.as_ref()?.name.as_str()));
     ImageRef::parse(named.or(service.label(STACK_IMAGE))?).ok().filter(|image| image.digest.is_none() && !image.is_id())
 }
 
-fn image_step<'a>(step: &ServiceChangeEntry<'a>, service: &Service) -> Option<&'a ImageStep> {
-    Some(step.entry.record.as_ref()?.plan.image_update(&service.id)?.image)
-}
-
 /// Returns whether a change has left a service on the id of a build.
-pub(super) fn gave_id(step: &ServiceChangeEntry<'_>, service: &Service) -> bool {
-    let is_replaced = || image_step(step, service).and_then(ImageStep::replaced_id) == Some(service.image());
-    has_id(service) && (step.after.image == service.image() || is_replaced())
+pub(super) fn gave_id(change: &ServiceChange<'_>, service: &Service) -> bool {
+    has_id(service) && (change.image.to.image == service.image() || change.image.replaced_id() == Some(service.image()))
 }
 
 /// Returns the id of the build that a service ran by a tag, before it got that of a later one.
 pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Service, tag: &str) -> Option<&'a str> {
-    let (steps, _) = steps(world, group, service);
-    let last = steps
-        .iter()
-        .filter_map(|step| image_step(step, service))
-        .find(|step| step.from.image == tag || step.to.image == tag)?;
-    last.replaced_id()
+    let mut steps = world.history(group).updates_of(&service.id).map(|change| change.image);
+    steps.find(|step| step.from.image == tag || step.to.image == tag)?.replaced_id()
 }
 
 /// Returns the queries for the records that [`ran_by_tag`] goes by.
 pub(crate) fn unread_builds(world: &World, service: &Service) -> BTreeSet<FactQuery> {
-    if has_id(service) { steps(world, &GroupKey::of(service), service).1 } else { BTreeSet::new() }
+    let history = world.history(&GroupKey::of(service));
+    if has_id(service) { unread(history, history.unread_changes()) } else { BTreeSet::new() }
 }
 
 /// Returns whether a task ran what its service has now, but by the tag that named that build then.

@@ -1,14 +1,23 @@
-//! Removals and scalings that nobody watched, and that only the engine's own events still show.
+//! Deploys, removals and scalings that nobody watched, and that only the engine's own events still show.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use super::past::{Deploy, Past, Trace};
+use super::past_queries::task_query;
 use super::rewrites::is_by_deploy;
-use super::service_update::{ServiceUpdate, TOLERANCE};
+use super::service_update::ServiceUpdate;
+use crate::image::registry::FactQuery;
 use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
 use crate::swarm::{GroupKey, GroupKind, REPLICAS, ServiceId, SpecDifference, member_of};
+use crate::swarm::{Service, UpdateState};
+use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{ServiceEvent, ServiceEventKind, World};
 
-/// Returns those that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
+/// Docker dates an event like the write that it tells of, but for rounding.
+const MOMENT: Duration = Duration::from_millis(100);
+
+/// Returns the removals and scalings that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
 pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {
     let remembered = world.remembered_events();
     let mut by_service: BTreeMap<&ServiceId, Vec<&ExternalEvent>> =
@@ -64,12 +73,86 @@ pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEv
         };
         let event = ExternalEvent { at: event.at, engine_at: None, is_seen_time: false, by: String::new(), what };
         let is_ours = ServiceUpdate::of(&event)
-            .is_some_and(|update| update.is_explained(world, TOLERANCE) || update.may_be_pruned(world));
+            .is_some_and(|update| update.is_explained(world, WRITE_TOLERANCE) || update.may_be_pruned(world));
         if !is_ours && !known.would_drop(event.at) {
             events.push(event);
         }
     }
     events
+}
+
+/// Returns the deploys by other tools that a later write has overwritten in the spec. They wait for the tasks of their services,
+/// which show what else changed; `queries` gets those.
+pub(super) fn untold_deploys(
+    world: &World,
+    found: &[ExternalEvent],
+    queries: &mut BTreeSet<FactQuery>,
+) -> Vec<ExternalEvent> {
+    let mut events = Vec::new();
+    for service in services_with_earlier_deploys(world) {
+        for deploy in &Past::of(world, service).deploys {
+            let is_found = found.iter().any(|event| {
+                event.service().is_some_and(|found| *found.id == service.id)
+                    && event.at.apart(deploy.at) <= WRITE_TOLERANCE
+            });
+            let is_only_event =
+                deploy.traces.iter().all(|trace| matches!(trace, Trace::ImageEvent | Trace::RolloutEvent));
+            if deploy.traces.is_empty() || !is_only_event || is_found {
+                continue;
+            }
+            let event = event_of(service, deploy);
+            let Some(update) = ServiceUpdate::of(&event) else { continue };
+            if update.is_explained(world, WRITE_TOLERANCE) || update.may_be_pruned(world) {
+                continue;
+            }
+            match task_query(world, service) {
+                Some(query) => drop(queries.insert(query)),
+                None if deploy.replaces_tasks() => events.push(event),
+                None => {}
+            }
+        }
+    }
+    events
+}
+
+fn services_with_earlier_deploys(world: &World) -> impl Iterator<Item = &Service> {
+    let mut services = BTreeMap::new();
+    for event in world.remembered_events() {
+        let Some(service) = world.services.get(&event.service) else { continue };
+        let is_write =
+            matches!(event.kind, ServiceEventKind::Image { .. } | ServiceEventKind::Rollout(UpdateState::Updating));
+        let is_in_spec =
+            service.has_new_revision() && service.last_update().is_some_and(|at| at <= event.at.after(MOMENT));
+        if is_write && !is_in_spec {
+            services.insert(&service.id, service);
+        }
+    }
+    services.into_values()
+}
+
+fn event_of(service: &Service, deploy: &Deploy<'_>) -> ExternalEvent {
+    let group = GroupKey::of(service);
+    let service_id = service.id.clone();
+    let member = member_of(service);
+    let service = service.name.clone();
+    let edits = deploy.edits.clone();
+    let what = if let Some((from, to)) = deploy.images() {
+        ExternalEventKind::Deployed { group, service_id, service, member, from: from.into(), to: to.into(), edits }
+    } else {
+        let image = deploy.image.to_owned();
+        ExternalEventKind::Service {
+            group,
+            service_id,
+            service,
+            member,
+            action: ServiceAction::Edited,
+            image,
+            edits,
+            revision: None,
+        }
+    };
+    let by = if deploy.rollback.is_some() { "Docker's rollback" } else { "" };
+    ExternalEvent { at: deploy.at, engine_at: None, is_seen_time: false, by: by.to_owned(), what }
 }
 
 fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {

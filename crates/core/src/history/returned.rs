@@ -345,7 +345,7 @@ pub(crate) fn brought_back(
         let is_whole = PartsHash::of(&spec.template.parts) == out.template
             && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);
         // Beside other edits, only the engine's copy tells whether a part has the same value.
-        let copy = revisions(world, group, service).into_iter().find(|revision| revision.is(&one.step.from.image, out));
+        let copy = revisions(world, service).into_iter().find(|revision| revision.is(&one.step.from.image, out));
         let parts = one.parts();
         let parts = parts.iter().filter(|part| {
             let Some(copy) = copy.as_ref().filter(|_| part.key.is_in_template()) else { return is_whole };

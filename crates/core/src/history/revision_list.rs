@@ -18,20 +18,14 @@ use crate::timeline::RunVerdict;
 use crate::world::World;
 
 /// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
-pub fn revision_list(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    facts: &Facts,
-    now: Time,
-) -> Vec<RollbackCandidate> {
-    let (images, all) = (earlier(world, group, service, facts, now), revisions(world, group, service));
+pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
+    let (images, all) = (earlier(world, service, facts, now), revisions(world, service));
     if all.is_empty() {
         return images;
     }
     let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|one| one.source == CandidateSource::Registry);
     let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all)).collect();
-    for seen in world.history(group).sightings().filter(|seen| seen.service_id == service.id) {
+    for seen in world.history(&GroupKey::of(service)).sightings_of(&service.id) {
         rows.extend(lost_row(seen, &all, &rows));
     }
     rows.sort_by_key(|one| (!one.is_now, one.fared.rank(), Reverse(one.last)));
@@ -115,8 +109,8 @@ fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> Im
 
 /// Returns whether a rollback that keeps the image of a service has other parts to offer. It costs little if the template never
 /// changed, so that it can be asked whenever the cursor moves.
-pub fn offers_parts(world: &World, group: &GroupKey, service: &Service) -> bool {
+pub fn offers_parts(world: &World, service: &Service) -> bool {
     let is_other = |task: &Task| task.rest.as_deref().is_some_and(|text| *text != service.template);
     (service.compared.is_some() || world.tasks(&service.id).iter().any(is_other))
-        && offered(&revisions(world, group, service), service.image()).is_some()
+        && offered(&revisions(world, service), service.image()).is_some()
 }

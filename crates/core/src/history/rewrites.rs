@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::revisions::before_relabelling;
-use super::service_steps::{undone, unit_of};
-use crate::history::{CandidateSource, RollbackTarget, revisions};
-use crate::journal::{ChangeEntry, GroupHistory};
-use crate::plan::{DEPLOY_VERSION, ImageStep, ObjectStep, PartChange, Plan, Step, StepState};
+use super::earlier_fields::undone;
+use super::past::Past;
+use super::revisions::{before_relabelling, revisions_in};
+use crate::history::{CandidateSource, RollbackTarget};
+use crate::journal::{ChangeEntry, GroupHistory, JournaledStep, ServiceChange};
+use crate::plan::{DEPLOY_VERSION, ObjectStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
 use crate::world::World;
@@ -15,21 +16,16 @@ use crate::world::World;
 const NOTICED: Duration = Duration::from_secs(10);
 
 /// Returns what a service had before a deploy or a hotfix; only the image if the engine has no copy of the rest.
-pub(crate) fn before_rewrite(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    entry: &ChangeEntry,
-    step: &ImageStep,
-) -> RollbackTarget {
-    let mut all = revisions(world, group, service);
-    all.extend(all.first().and_then(|present| before_relabelling(service, present)));
+pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> RollbackTarget {
+    let ServiceChange { entry, image: step, .. } = *change;
+    let mut all = revisions_in(past);
+    all.extend(all.first().and_then(|present| before_relabelling(past.service, present)));
     let find = |copy: &SpecCopy| all.iter().find(|revision| revision.is(&step.from.image, copy));
     let copy = step.rewrite.as_ref().map(|rewrite| &rewrite.from.revision);
     let revision = copy.and_then(|copy| find(copy).or_else(|| find(&SpecCopy { outer: None, ..copy.clone() })));
     RollbackTarget {
         places: revision
-            .map_or_else(|| undone(&service.places, &step.edits, &step.from.image), |found| found.places.clone()),
+            .map_or_else(|| undone(&past.service.places, &step.edits, &step.from.image), |found| found.places.clone()),
         source: CandidateSource::Change(entry.slot.change.clone()),
         undoes: Some(entry.slot.change.clone()),
         at: entry.slot.created,
@@ -41,16 +37,9 @@ pub(crate) fn before_rewrite(
 pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
-    for entry in world
-        .history(group)
-        .newest_first()
-        .filter(|entry| entry.record.as_ref().is_some_and(|record| record.plan.is_hotfix()))
-    {
-        let Ok(Some((ImageStep { rewrite: Some(rewrite), .. }, StepState::Done))) =
-            unit_of(world, group, entry, service)
-        else {
-            continue;
-        };
+    let changes = world.history(group).updates_of(&service.id);
+    for change in changes.filter(|change| change.plan.is_hotfix() && change.state == StepState::Done) {
+        let Some(rewrite) = &change.image.rewrite else { continue };
         let result = SpecCopy { outer: None, ..rewrite.to.revision.clone() };
         if before.map_or_else(|| world.has_parts(service, &result), |later| later.template == result.template) {
             found.extend(&rewrite.changes);
@@ -99,11 +88,11 @@ pub(crate) fn last_deploy_of(world: &World, service: &Service) -> Option<StepSta
 }
 
 fn last_step(history: &GroupHistory, is_meant: impl Fn(&Step) -> bool) -> Option<(&Plan, StepState)> {
-    history.newest_first().find_map(|entry| {
-        let plan = &entry.record.as_ref()?.plan;
-        let (at, step) = plan.steps.iter().enumerate().find(|(_, step)| is_meant(step))?;
-        // To pin what runs is a decision too.
-        let state = if step.action.is_active() { entry.step_state(at) } else { StepState::Done };
-        (!matches!(state, StepState::Untouched | StepState::RolledBack)).then_some((plan, state))
-    })
+    history.steps().filter(|journaled| is_meant(journaled.step)).find_map(
+        |JournaledStep { plan, step, state, .. }| {
+            // To pin what runs is a decision too.
+            let state = if step.action.is_active() { state } else { StepState::Done };
+            (!matches!(state, StepState::Untouched | StepState::RolledBack)).then_some((plan, state))
+        },
+    )
 }

@@ -3,7 +3,7 @@
 use crate::history::{CandidateSource, Revision, is_revision_id};
 use crate::journal::GroupHistory;
 use crate::plan::RollbackChoice;
-use crate::reference::apart;
+use crate::reference::{apart, is_named};
 use crate::swarm::{ChangeId, EditableFields, Service};
 use crate::text::clean;
 use crate::time::Time;
@@ -25,6 +25,16 @@ impl RollbackTarget {
     /// Returns when the service is last known to have had it. Its image may have stayed for longer than its other parts.
     pub(crate) fn last_use(&self) -> Option<Time> {
         self.revision.as_ref().and_then(|revision| revision.last).or(self.at)
+    }
+
+    /// Returns whether it is what the service had just before, so that nothing lies between.
+    pub(crate) fn is_previous_spec(&self, service: &Service) -> bool {
+        let Some(previous) = &service.previous else { return true };
+        let has_template = self.revision.as_deref().is_none_or(|revision| match &service.compared {
+            Some(specs) => specs.previous.template.parts == revision.template.parts,
+            None => revision.text == service.template,
+        });
+        has_template && is_named(&previous.image, &self.places.image)
     }
 
     /// Names it as a plan's difference does.

@@ -15,10 +15,8 @@ use crate::swarm::{
     member_of,
 };
 use crate::time::Time;
+use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::World;
-
-/// The tolerance for the times of one leader's clock.
-pub(super) const TOLERANCE: Duration = Duration::from_secs(5);
 
 /// An update of a service. It borrows everything: thousands are compared with the known events at each look.
 #[derive(Clone, Copy, Debug)]
@@ -146,11 +144,6 @@ impl<'a> ServiceUpdate<'a> {
         ExternalEvent { at, engine_at, is_seen_time, by: by.to_owned(), what }
     }
 
-    /// Returns whether it brought the service this image.
-    pub(super) fn brought(&self, service: &Service) -> bool {
-        self.service_id == &service.id && matches!(self.edit, UpdateEdit::Image { to, .. } if same(to, service.image()))
-    }
-
     /// Returns whether a change explains the update: it was open at that time, and its record names the image or the edited
     /// fields. Until the record is read it may. An update may be `early` by so much before the change began.
     pub(super) fn is_explained(&self, world: &World, early: Duration) -> bool {
@@ -170,7 +163,7 @@ impl<'a> ServiceUpdate<'a> {
 
     /// Returns the query for the record that must be read before it is known who made the update.
     pub(super) fn query(&self, world: &World) -> Option<FactQuery> {
-        match self.author(world, TOLERANCE) {
+        match self.author(world, WRITE_TOLERANCE) {
             UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
             _ => None,
         }
@@ -195,7 +188,7 @@ impl<'a> ServiceUpdate<'a> {
     fn may_be_of(&self, entry: &ChangeEntry, early: Duration) -> bool {
         let began = entry.slot.created.or(entry.slot.labels.at);
         let is_before = began.is_some_and(|began| began.since(self.when.at) > early);
-        let is_after = self.ended(entry).is_some_and(|ended| self.when.at.since(ended) > TOLERANCE);
+        let is_after = self.ended(entry).is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE);
         !is_before && !is_after && !entry.slot.is_unbegun()
     }
 
@@ -207,7 +200,8 @@ impl<'a> ServiceUpdate<'a> {
         for entry in history.newest_first().filter(|entry| self.may_be_of(entry, early)) {
             let Some(record) = &entry.record else {
                 // It was read when the event was found.
-                if self.is_stored && entry.slot.ended().is_some_and(|ended| self.when.at.since(ended) > TOLERANCE) {
+                if self.is_stored && entry.slot.ended().is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE)
+                {
                     continue;
                 }
                 let is_gone = history.is_gone(entry);
@@ -288,7 +282,7 @@ fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
 pub(crate) const MAYBE_CONTROL_PLANE: &str = "maybe control plane";
 
 /// Returns the client that probably gave a service another image, in a few words; empty if nothing points to one.
-pub(super) fn likely_client(service: &Service) -> &'static str {
+pub(crate) fn likely_client(service: &Service) -> &'static str {
     match likely_author(service) {
         DriftAuthor::StackDeploy => "likely docker stack deploy",
         DriftAuthor::ControlPlane => MAYBE_CONTROL_PLANE,

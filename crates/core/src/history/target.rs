@@ -1,30 +1,23 @@
-//! The default rollback target of a service, and its source.
+//! The default rollback target of a service.
 //!
-//! The target of a failing service is the last revision that worked, as a whole.
-//!
-//! That of any other is the image that ran immediately before the current one. The journal's newest change names it
-//! only while the service still runs the result of that change, and no other tool deployed since. Otherwise the engine's
-//! previous spec names it, then the list of the service's earlier images. Only an image that is proven to have run, and that
-//! did not fail afterwards, is chosen without a warning; one that likely ran comes before any older one.
+//! A failing service goes back to the last revision that worked, as a whole. Any other goes back to the image that last worked. If a
+//! change of pinnace replaced that, the rollback undoes the change, with its pins.
 
 use std::collections::BTreeSet;
 
-use super::docker_rollback::DockerRollback;
-use super::revision::Revision;
-use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
+use super::earlier_fields::fields_before;
+use super::evidence::{evidence, of_image};
+use super::past::{Deploy, Past, RollbackBy};
+use super::past_queries::{further_queries, task_query};
+use super::revisions::{has_own_trouble, is_failing, last_good, revisions_in};
 use super::rewrites::before_rewrite;
-use super::rollback_target::RollbackTarget;
-use crate::history::candidates::{needs_events, replaced_targets};
-use crate::history::docker_rollback::has_forgotten_rollback;
-use crate::history::external_event_detection::external_deploy;
-use crate::history::service_steps::{CandidateSource, undone, unit_of};
-use crate::history::{RolledBack, Write, evidence};
+use super::standing::{Standing, last_that_worked};
+use super::{CandidateSource, Revision, RollbackTarget};
 use crate::image::registry::{FactQuery, Facts};
-use crate::journal::{ChangeEntry, GroupHistory};
-use crate::plan::{Step, StepState};
+use crate::journal::{GroupHistory, ServiceChange};
+use crate::plan::StepState;
 use crate::reference::{ImageRef, digest_of, is_named, same};
-use crate::swarm::{ChangeId, EditableFields, GroupKey, Service};
-use crate::time::Time;
+use crate::swarm::{ChangeId, EditableFields, Service, UpdateState};
 use crate::timeline::{Evidence, Run, RunVerdict};
 use crate::world::World;
 
@@ -59,24 +52,18 @@ impl RollbackTarget {
     }
 
     /// Returns whether the target may be another tag of the build that the service has: of one of them, the digest is not known.
-    pub fn may_be_present_build(&self, world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> bool {
+    pub fn may_be_present_build(&self, world: &World, facts: &Facts, service: &Service) -> bool {
         let images = [self.places.image.as_str(), service.image()];
         let [Ok(target), Ok(present)] = images.map(ImageRef::parse) else { return false };
         target.same_repository(&present)
             && images.iter().any(|image| facts.digest(image).is_none())
             // What the nodes could not get is no build that runs.
-            && !evidence(world, group, service, service.image()).was_missing
+            && !evidence(world, service, service.image()).was_missing
     }
 
     /// Returns the queries that show whether the target is another tag of the build that the service has.
-    pub(crate) fn digest_queries(
-        &self,
-        world: &World,
-        facts: &Facts,
-        group: &GroupKey,
-        service: &Service,
-    ) -> BTreeSet<FactQuery> {
-        if !self.may_be_present_build(world, facts, group, service) {
+    pub(crate) fn digest_queries(&self, world: &World, facts: &Facts, service: &Service) -> BTreeSet<FactQuery> {
+        if !self.may_be_present_build(world, facts, service) {
             return BTreeSet::new();
         }
         let is_open = |image: &&str| facts.digest(image).is_none() && !facts.image(image).answered();
@@ -97,85 +84,211 @@ pub enum TargetSearch {
     Needs(BTreeSet<FactQuery>),
 }
 
-/// Returns whether two references are known to name the same build: equal ones, or tags of one digest.
-fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, other: &str) -> bool {
-    if is_named(one, other) {
-        return true;
+impl From<RollbackTarget> for TargetSearch {
+    fn from(target: RollbackTarget) -> Self {
+        Self::Found(Box::new(target))
     }
-    let Some(digest) = facts.digest(other) else { return false };
-    if let Some(own) = facts.digest(one) {
-        return own == digest;
-    }
-    // What ran by the tag alone was the build that a service or a change of the group has together with it.
-    let is_it = |image: &str| image.split('@').next() == Some(one) && digest_of(image).as_ref() == Some(&digest);
-    let records = world.history(group).newest_first().filter_map(|entry| entry.record.as_ref());
-    let mut steps = records.flat_map(|record| &record.plan.steps).filter_map(Step::service);
-    world.members(group).any(|service| is_it(service.image()))
-        || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
 }
 
-/// Finds the default rollback target of a service. One that looks healthy has failed all the same if it `breaks_others`.
-pub(crate) fn whole_way_back(
-    world: &World,
-    facts: &Facts,
-    group: &GroupKey,
-    service: &Service,
-    breaks_others: bool,
-) -> TargetSearch {
-    let by_image = image_way_back(world, facts, group, service);
-    if matches!(by_image, TargetSearch::Needs(_))
-        || !(breaks_others || world.is_unsettled(service))
-        || is_mended_by_docker(world, group, service)
-    {
+impl From<FactQuery> for TargetSearch {
+    fn from(query: FactQuery) -> Self {
+        Self::Needs([query].into())
+    }
+}
+
+/// Finds the default target. `has_failed` is set if a service has to go back to what worked although it may look healthy.
+pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -> TargetSearch {
+    let Past { world, ref group, service, .. } = *past;
+    let by_image = earlier_image(past, facts);
+    let may_fail = has_failed || world.is_unsettled(service);
+    if matches!(by_image, TargetSearch::Needs(_)) || !may_fail || is_mended_by_docker(past) {
         return by_image;
     }
-    if !world.knows_history(&service.id) {
-        return TargetSearch::Needs(BTreeSet::from([FactQuery::Tasks(service.id.clone())]));
+    if let Some(query) = task_query(world, service).or_else(|| world.release_query(group)) {
+        return query.into();
     }
-    if let Some(query) = world.release_query(group) {
-        return TargetSearch::Needs([query].into());
-    }
-    let all = revisions(world, group, service);
-    let present = all.first().filter(|present| breaks_others || is_failing(world, service, present));
-    let Some((present, good)) = present.zip(last_good(&all)) else { return by_image };
-    let image = &good.places.image;
-    let is_usable = || {
-        let past = evidence(world, group, service, image);
-        !past.has_failed() && !past.was_missing && !is_same_build(world, facts, group, image, service.image())
+    let all = revisions_in(past);
+    let Some(present) = all.first().filter(|present| has_failed || is_failing(world, service, present)) else {
+        return by_image;
     };
+    let good = last_good(&all);
+    // A crash loop soon pushes out the tasks that would show how the deploys before it ended.
+    let is_in_doubt = good.map_or(by_image == TargetSearch::NoneKnown, |good| good.verdict == RunVerdict::NotKnown);
+    if is_in_doubt && service.previous.is_some() && !world.knows_service_events() {
+        return FactQuery::EngineEvents.into();
+    }
+    let Some(good) = good else { return by_image };
+
+    let image = &good.places.image;
+    let evidence = of_image(past, image);
+    let is_usable = !evidence.has_failed() && !evidence.was_missing && !is_present_build(past, facts, image);
     let whole = RollbackTarget::from(good);
     match by_image {
-        // Without running tasks to keep, the journal's target is as good, and says which pins go with it.
-        TargetSearch::Found(way) if same(&way.places.image, image) => {
-            if !present.has_other_parts(good) && good.running == 0 && evidence(world, group, service, image).is_good() {
-                return TargetSearch::Found(way);
+        TargetSearch::Found(target) if same(&target.places.image, image) => {
+            // Without running tasks to keep, the image alone is as good.
+            if !present.has_other_parts(good) && good.running == 0 && evidence.is_good() {
+                return TargetSearch::Found(target);
             }
-            let places = EditableFields { update: way.places.update.clone(), ..whole.places };
-            TargetSearch::Found(Box::new(RollbackTarget { places, revision: whole.revision, ..*way }))
+            let places = EditableFields { update: target.places.update.clone(), ..whole.places };
+            RollbackTarget { places, revision: whole.revision, ..*target }.into()
         }
-        // What that rollback took out is no way back.
-        TargetSearch::AlreadyRolledBack(ref change) if took_out(world, group, service, change, good) => by_image,
-        _ if present.has_other_parts(good) => TargetSearch::Found(Box::new(whole)),
-        _ if breaks_others && is_usable() => TargetSearch::Found(Box::new(whole)),
-        TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable() => {
-            TargetSearch::Found(Box::new(whole))
-        }
+        TargetSearch::AlreadyRolledBack(ref change) if took_out(past, change, good) => by_image,
+        _ if present.has_other_parts(good) || (has_failed && is_usable) => whole.into(),
+        TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable => whole.into(),
         other => other,
     }
 }
 
-fn took_out(world: &World, group: &GroupKey, service: &Service, change: &ChangeId, revision: &Revision) -> bool {
-    let step = world.history(group).find(change).and_then(|entry| unit_of(world, group, entry, service).ok()?);
-    step.is_some_and(|(step, _)| match step.revisions() {
-        Some([out, _]) => revision.is(&step.from.image, out),
-        None => same(&revision.places.image, &step.from.image),
-    })
+fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
+    let Some(change) = past.history().find(change).and_then(|entry| entry.update_of(&past.service.id)) else {
+        return false;
+    };
+    match change.image.revisions() {
+        Some([out, _]) => revision.is(&change.image.from.image, out),
+        None => same(&revision.places.image, &change.image.from.image),
+    }
 }
 
-/// Returns whether Docker has taken the last update of a service back, or is doing so, and what it restores does not fail.
-pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Service) -> bool {
-    let has_gone_back = DockerRollback::of(world, group, service).is_some() || has_forgotten_rollback(world, service);
-    if !has_gone_back || has_own_trouble(world, service) {
+/// Finds the image that last worked before the present one. It asks for no more than it needs.
+pub(crate) fn earlier_image(past: &Past<'_>, facts: &Facts) -> TargetSearch {
+    let Past { world, ref group, service, .. } = *past;
+    if !world.knows_journal() {
+        return FactQuery::Journal.into();
+    }
+    if let Some(search) = before_last_change(past, facts) {
+        return search;
+    }
+    if let Some(query) = task_query(world, service) {
+        return query.into();
+    }
+    if is_mended_by_docker(past) {
+        return TargetSearch::NoneKnown;
+    }
+    let found = last_that_worked(past, |image| is_present_build(past, facts, image));
+    if let Some((deploy, previous)) = found.zip(service.previous.as_ref())
+        && same(deploy.image, &previous.image)
+        && Standing::of_image(past, deploy) == Standing::Worked
+    {
+        return RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, deploy.until).into();
+    }
+    let wants = further_queries(world, group, service);
+    match found {
+        _ if !wants.is_empty() => TargetSearch::Needs(wants),
+        Some(deploy) => past.image_target(deploy).into(),
+        None => TargetSearch::NoneKnown,
+    }
+}
+
+/// Finds the target that undoes the change which brought the present build or revision. `None` if another tool brought it, or if
+/// what the change replaced did not work.
+pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<TargetSearch> {
+    if is_mended_by_docker(past) {
+        return None;
+    }
+    let unread = past.history().unread_changes().next();
+    for (at, deploy) in past.deploys.iter().enumerate() {
+        if let Some(unread) = unread {
+            let mut read = past.deploys[at..].iter().filter_map(|deploy| deploy.change);
+            if !read.any(|change| change.left_result() && change.entry.slot.seq > unread.slot.seq) {
+                return Some(FactQuery::Record(unread.slot.change.clone()).into());
+            }
+        }
+        if deploy.change.is_some_and(|change| !change.left_result()) {
+            continue;
+        }
+        let before = past.deploys.get(at + 1)?;
+        if !is_present_build(past, facts, deploy.image) {
+            return None;
+        }
+        match deploy.change {
+            Some(change) => {
+                if let Some(search) = undo_parts(past, &change) {
+                    return Some(search);
+                }
+                if !is_present_build(past, facts, before.image) {
+                    return undo_image(past, &change, before);
+                }
+            }
+            None if !same(deploy.image, before.image) => return None,
+            None => {}
+        }
+    }
+    None
+}
+
+/// `None` unless the change gave the service a whole revision, which it still has.
+fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearch> {
+    let Past { world, service, .. } = *past;
+    let has_result = change.image.revisions().is_some_and(|[_, result]| world.has_parts(service, result));
+    if change.is_rollback() {
+        let stands = has_result && change.state == StepState::Done;
+        return stands.then(|| TargetSearch::AlreadyRolledBack(change.entry.slot.change.clone()));
+    }
+    let rewrite =
+        change.image.rewrite.as_ref().filter(|rewrite| rewrite.has_other_parts() || !change.image.keeps_image())?;
+    if let Some(query) = task_query(world, service) {
+        return Some(query.into());
+    }
+    // What failed before is no way out of a failure.
+    if rewrite.origin_worked == Some(false) && world.is_unsettled(service) {
+        return None;
+    }
+    (has_result || service.last_update() <= change.entry.slot.written).then(|| before_rewrite(past, change).into())
+}
+
+fn undo_image(past: &Past<'_>, change: &ServiceChange<'_>, before: &Deploy<'_>) -> Option<TargetSearch> {
+    let id = change.entry.slot.change.clone();
+    if change.state == StepState::Done && change.is_rollback() {
+        return Some(TargetSearch::AlreadyRolledBack(id));
+    }
+    if !of_image(past, before.image).is_good() {
+        return None;
+    }
+    let fields = fields_before(past.history(), past.service, change);
+    let target = RollbackTarget::of_image(fields, CandidateSource::Change(id.clone()), before.until);
+    Some(RollbackTarget { undoes: Some(id), ..target }.into())
+}
+
+/// Returns what a failing service tries if nothing is known to work: its previous spec, or the last image that did not fail.
+/// Otherwise it is the previous spec all the same, which may have failed because something else was wrong.
+pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
+    let Past { world, service, .. } = *past;
+    let all = revisions_in(past);
+    if !is_failing(world, service, all.first()?) {
+        return None;
+    }
+    let previous = all.get(1).filter(|_| service.has_new_revision());
+    if let Some(previous) = previous.filter(|previous| previous.verdict != RunVerdict::FailedHere) {
+        return Some(previous.into());
+    }
+    for (deploy, before) in past.pairs().filter(|(deploy, _)| deploy.replaced.is_none() || deploy.replaces_tasks()) {
+        if deploy.images().is_none() || deploy.rollback.is_some() || same(before.image, service.image()) {
+            break;
+        }
+        let has_failed = (previous.is_some() && before.is_previous_spec())
+            || before.rollout == Some(&UpdateState::Paused)
+            || of_image(past, before.image).has_failed();
+        if !has_failed {
+            return Some(past.image_target(before));
+        }
+        // The image alone would not undo it.
+        if !deploy.edits.is_empty() {
+            break;
+        }
+    }
+    let is_half_way =
+        service.is_rollout_paused() || service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
+    previous.filter(|_| is_half_way || world.runs_well_in(service) == 0).map(RollbackTarget::from)
+}
+
+/// Returns whether Docker has taken the last deploy of a service back, or is doing so, and what it restores does not fail.
+pub(crate) fn is_mended_by_docker(past: &Past<'_>) -> bool {
+    let Past { world, service, .. } = *past;
+    let last = past
+        .deploys
+        .iter()
+        .find(|deploy| deploy.rollback.is_some() || deploy.replaced.is_none() || deploy.replaces_tasks());
+    if last.and_then(|deploy| deploy.rollback) != Some(RollbackBy::Docker) || has_own_trouble(world, service) {
         return false;
     }
     let has_crashed_since =
@@ -183,218 +296,26 @@ pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Ser
     !(world.is_unsettled(service) && world.timeline(service).runs.iter().any(has_crashed_since))
 }
 
-/// Returns the previous spec of a failing service, whatever speaks against it: it may have failed because something else was wrong,
-/// and `docker service rollback` would try it. Once a later write has overwritten that, it is the image before, unless that failed.
-pub(crate) fn last_resort(world: &World, group: &GroupKey, service: &Service) -> Option<RollbackTarget> {
-    let all = revisions(world, group, service);
-    if !is_failing(world, service, all.first()?) {
-        return None;
+/// Returns whether a reference is known to name the build that the service has: the same one, or another tag of its digest.
+fn is_present_build(past: &Past<'_>, facts: &Facts, image: &str) -> bool {
+    let present = past.service.image();
+    if is_named(image, present) {
+        return true;
     }
-    if !service.has_new_revision() {
-        let (replaced, _) = Write::last(world, service)?.images?;
-        let target =
-            replaced_targets(world, group, service).into_iter().find(|target| same(&target.places.image, replaced));
-        return target.filter(|_| !evidence(world, group, service, replaced).has_failed());
+    let Some(digest) = facts.digest(present) else { return false };
+    if let Some(own) = facts.digest(image) {
+        return own == digest;
     }
-    let previous = all.get(1)?;
-    let is_half_way =
-        service.is_rollout_paused() || service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
-    let risks_tasks = !is_half_way && previous.verdict == RunVerdict::FailedHere && world.runs_well_in(service) > 0;
-    (!risks_tasks).then(|| previous.into())
-}
-
-/// Finds the image that a service ran before its present one.
-pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
-    let want = |want| TargetSearch::Needs(BTreeSet::from([want]));
-    if !world.knows_journal() {
-        return want(FactQuery::Journal);
-    }
-    match journal_way(world, facts, group, service) {
-        Ok(Some(answer)) => return answer,
-        Ok(None) => {}
-        Err(change) => return want(FactQuery::Record(change)),
-    }
-    if !world.knows_history(&service.id) {
-        return want(FactQuery::Tasks(service.id.clone()));
-    }
-    let taken_out = DockerRollback::of(world, group, service).and_then(|rollback| rollback.image);
-    let is_mended = is_mended_by_docker(world, group, service);
-    let is_other = |image: &str| {
-        !taken_out.is_some_and(|out| same(out, image))
-            && (has_own_trouble(world, service) || !was_taken_back(world, group, service, image))
-            && !is_same_build(world, facts, group, image, service.image())
-    };
-    if let Some(previous) = &service.previous
-        && is_other(&previous.image)
-        && evidence(world, group, service, &previous.image).is_good()
-    {
-        let at = last_use(world, group, service, &previous.image);
-        let target = RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, at);
-        return TargetSearch::Found(Box::new(target));
-    }
-    if is_mended {
-        return TargetSearch::NoneKnown;
-    }
-    // What a console saw running may prove what the tasks do not.
-    if !world.history(group).knows_sightings() {
-        return want(FactQuery::ExternalDeploys(group.clone()));
-    }
-    if let Some(query) = world.release_query(group) {
-        return want(query);
-    }
-    if needs_events(world, service) {
-        return want(FactQuery::EngineEvents);
-    }
-    // After a redeploy the engine's previous spec has the same image, and a crash loop outruns the task history.
-    let rolled_back =
-        if world.is_unsettled(service) { RolledBack::default() } else { RolledBack::of(world, group, service) };
-    let mut nearer = None;
-    for target in replaced_targets(world, group, service) {
-        let image = &target.places.image;
-        if ImageRef::parse(image).is_ok_and(|image| rolled_back.find(&image, image.digest.as_ref()).is_some())
-            || !is_other(image)
-        {
-            continue;
-        }
-        let past = evidence(world, group, service, image);
-        if past.is_good() {
-            // A proof is no reason to go back past a release that likely ran.
-            return TargetSearch::Found(Box::new(nearer.unwrap_or(target)));
-        }
-        if past.likely_ran && past.verdict == RunVerdict::NotKnown {
-            nearer.get_or_insert(target);
-        }
-    }
-    nearer.map_or(TargetSearch::NoneKnown, |target| TargetSearch::Found(Box::new(target)))
-}
-
-/// Returns whether the last change that brought an image took it back, to the one that the service has.
-pub(super) fn was_taken_back(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    for entry in world.history(group).newest_first() {
-        let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
-        if same(&step.from.image, image) || entry.record.as_ref().is_some_and(|record| record.plan.goes_back()) {
-            return false;
-        }
-        if same(&step.to.image, image) && state != StepState::Untouched {
-            return state == StepState::RolledBack && same(&step.from.image, service.image());
-        }
-    }
-    false
-}
-
-/// Returns when a service last had an image, as the list of its earlier images shows it.
-fn last_use(world: &World, group: &GroupKey, service: &Service, image: &str) -> Option<Time> {
-    replaced_targets(world, group, service).into_iter().find(|target| same(&target.places.image, image))?.at
-}
-
-/// Finds the rollback target in the journal: the state before the newest change, if the service still runs that
-/// change's result. `Ok(None)` if the journal has no target.
-///
-/// # Errors
-/// The id of a change whose record must be read first.
-pub(crate) fn journal_way(
-    world: &World,
-    facts: &Facts,
-    group: &GroupKey,
-    service: &Service,
-) -> Result<Option<TargetSearch>, ChangeId> {
-    if is_mended_by_docker(world, group, service) {
-        return Ok(None);
-    }
-    let (mut now, mut redeployed) = (service.places.clone(), None);
-    let deployed = external_deploy(world, group, service);
-    for entry in world.history(group).newest_first() {
-        let Some((step, state)) = unit_of(world, group, entry, service)? else { continue };
-        if matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded) {
-            continue;
-        }
-        // Another tool may have brought the same image again, after a further one.
-        if step.to.image != now.image || deployed > began(entry) {
-            return Ok(None);
-        }
-        let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.goes_back()) && !step.undoes_rollback;
-        let is_restored = step.revisions().is_some_and(|[_, restored]| world.has_parts(service, restored));
-        if state == StepState::Done && is_rollback && is_restored {
-            return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
-        }
-        if let Some(rewrite) = step.rewrite.as_ref().filter(|rewrite| rewrite.has_other_parts() || !step.keeps_image())
-            && !is_rollback
-        {
-            if !world.knows_history(&service.id) {
-                return Ok(Some(TargetSearch::Needs([FactQuery::Tasks(service.id.clone())].into())));
-            }
-            let stands = service.last_update() <= entry.slot.written || world.has_parts(service, &rewrite.to.revision);
-            // What failed before is no way out of a failure.
-            if stands && !(rewrite.origin_worked == Some(false) && world.is_unsettled(service)) {
-                return Ok(Some(TargetSearch::Found(Box::new(before_rewrite(world, group, service, entry, step)))));
-            }
-        }
-        if is_same_build(world, facts, group, &step.from.image, &step.to.image) {
-            // A redeploy with the same image, or the digest of its tag: the tag alone does not lead back to another build.
-            now = undone(&now, &step.edits, &step.from.image);
-            redeployed = Some(&step.from.image).filter(|image| digest_of(image).is_none());
-            continue;
-        }
-        if redeployed.is_some_and(|tag| had_build_since(world, group, service, tag, began(entry))) {
-            return Ok(None);
-        }
-
-        if state == StepState::Done && is_rollback {
-            return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
-        }
-        if !evidence(world, group, service, &step.from.image).is_good() {
-            return Ok(None);
-        }
-        let places = undone(&now, &step.edits, &step.from.image);
-        return Ok(Some(TargetSearch::Found(Box::new(RollbackTarget {
-            places,
-            source: CandidateSource::Change(entry.slot.change.clone()),
-            undoes: Some(entry.slot.change.clone()),
-            at: last_use(world, group, service, &step.from.image),
-            revision: None,
-        }))));
-    }
-    Ok(None)
-}
-
-/// Returns whether another build of a tag is proven to have run well in a service since a change began: it is nearer than the
-/// image before that change.
-fn had_build_since(world: &World, group: &GroupKey, service: &Service, tag: &str, since: Option<Time>) -> bool {
-    let is_build = |image: &str| digest_of(image).is_some() && is_named(tag, image) && !same(image, service.image());
-    let mut builds = replaced_targets(world, group, service).into_iter().filter(|one| is_build(&one.places.image));
-    builds.any(|one| one.at > since && evidence(world, group, service, &one.places.image).is_good())
-}
-
-/// Returns when a change began, by the clock that dates the engine's updates if that is known.
-fn began(entry: &ChangeEntry) -> Option<Time> {
-    entry.slot.created.or(entry.slot.labels.at)
+    // What ran by the tag alone was the build that a service or a change of the group has together with it.
+    let is_it = |other: &str| other.split('@').next() == Some(image) && digest_of(other).as_ref() == Some(&digest);
+    let mut steps = past.history().steps().filter_map(|journaled| journaled.step.service());
+    past.world.members(&past.group).any(|service| is_it(service.image()))
+        || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
 }
 
 /// Returns whether a rollback replaced an image in a service, so that a change to it takes the rollback back.
-pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    let mut now = service.image();
-    let deployed = external_deploy(world, group, service);
-    for entry in world.history(group).newest_first() {
-        let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
-        let left_it = matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded);
-        if left_it || same(&step.from.image, &step.to.image) {
-            continue;
-        }
-        if !same(&step.to.image, now) || deployed > began(entry) {
-            break;
-        }
-        let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.goes_back());
-        if !is_rollback || step.undoes_rollback {
-            return false;
-        }
-        if same(&step.from.image, image) {
-            return true;
-        }
-        // It was rolled back further.
-        now = &step.from.image;
-    }
-    let previous = service.previous.as_ref().filter(|_| service.rollback().is_some());
-    previous.is_some_and(|previous| same(&previous.image, image))
+pub fn undoes_rollback(world: &World, service: &Service, image: &str) -> bool {
+    Past::of(world, service).would_undo_rollback(image)
 }
 
 #[cfg(test)]
@@ -406,6 +327,7 @@ mod tests {
     use crate::image::registry::{Fact, FactSource, ResolvedImage};
     use crate::sample;
     use crate::swarm::{TaskState, UpdateState, UpdateStatus};
+    use crate::time::Time;
     use crate::world::Observation;
 
     /// Returns a service that has had an image for long.
@@ -443,9 +365,9 @@ mod tests {
 
     /// Returns the image of the default target, and when the service last had it.
     fn target(tale: &HistorySample) -> Option<(String, Option<Time>)> {
-        match way_back(&tale.world, &tale.facts, &tale.group, &tale.service) {
+        match way_back(&tale.world, &tale.facts, &tale.service) {
             TargetSearch::Found(way) => {
-                let all = known(&tale.world, &tale.group, &tale.service, sample::NOW);
+                let all = known(&tale.world, &tale.service, sample::NOW);
                 let listed = all.into_iter().find(|one| same(&one.places.image, &way.places.image)).unwrap();
                 assert_eq!(way.at, listed.last, "the list of earlier images says the same");
                 Some((way.places.image, way.at))
@@ -519,7 +441,7 @@ mod tests {
         let mut tale = service(&two);
         tale.kind = crate::plan::PlanKind::Rollback;
         tale.change(50, &one, StepState::Done, None);
-        let undoes = |tale: &HistorySample| undoes_rollback(&tale.world, &tale.group, &tale.service, &two);
+        let undoes = |tale: &HistorySample| undoes_rollback(&tale.world, &tale.service, &two);
         assert!(undoes(&tale));
         deploy(&mut tale, 40, &two);
         deploy(&mut tale, 30, &one);
@@ -591,16 +513,11 @@ mod tests {
             tale.change(50, &first, StepState::Done, None);
             tale.change(40, &now, StepState::Done, None);
             ran(&mut tale, &[(&zero, 90, 50), (&first, 50, 40)]);
-            let TargetSearch::Found(way) = way_back(&tale.world, &tale.facts, &tale.group, &tale.service) else {
-                panic!()
-            };
+            let TargetSearch::Found(way) = way_back(&tale.world, &tale.facts, &tale.service) else { panic!() };
             assert_eq!(way.places.image, first);
             let wants: BTreeSet<FactQuery> = open.iter().map(|image| FactQuery::Image((*image).to_owned())).collect();
-            assert_eq!(way.digest_queries(&tale.world, &tale.facts, &tale.group, &tale.service), wants);
-            assert_eq!(
-                way.may_be_present_build(&tale.world, &tale.facts, &tale.group, &tale.service),
-                !open.is_empty()
-            );
+            assert_eq!(way.digest_queries(&tale.world, &tale.facts, &tale.service), wants);
+            assert_eq!(way.may_be_present_build(&tale.world, &tale.facts, &tale.service), !open.is_empty());
         }
     }
 

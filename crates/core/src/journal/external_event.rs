@@ -381,8 +381,13 @@ pub fn unknown_events(mut events: Vec<ExternalEvent>, known: &[ExternalEvent]) -
 
 /// Adds events in their order of time, and drops those that others correct, and the oldest if they are too many.
 pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>) {
-    all.extend(fresh);
-    all.sort_by_key(|event| event.at);
+    for event in fresh {
+        // A command may read the log more than once.
+        let place = all.partition_point(|known| known.at <= event.at);
+        if !all[..place].iter().rev().take_while(|known| known.at == event.at).any(|known| *known == event) {
+            all.insert(place, event);
+        }
+    }
     drop_corrected(all);
     if all.len() <= MOST {
         return;

@@ -14,6 +14,7 @@ mod prune;
 mod question;
 mod release;
 mod sentences;
+mod service_changes;
 mod slot;
 mod temporary_policy;
 mod watched_time;
@@ -31,6 +32,7 @@ pub use release::{
     CrashMark, GroupReleases, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease, SpecOutline,
     SpecStanding,
 };
+pub(crate) use service_changes::{JournaledStep, ServiceChange};
 pub use slot::{
     ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
 };

@@ -47,10 +47,10 @@ pub struct RequestedVersions {
 /// those of the image that last ran healthy, else those of the current image.
 ///
 /// The manifest's default is never used, because nobody requested it. `None` if no version is known.
-pub fn asked(group: &GroupKey, doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
+pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
     let tag = |text: &str| PgEdgeTag::parse(ImageRef::parse(text).ok()?.tag.as_deref()?);
     // The last healthy image comes before the spec's: a failing pin must not decide what replaces it.
-    let healthy = || last_healthy(world, group, service).and_then(|image| tag(&image));
+    let healthy = || last_healthy(world, service).and_then(|image| tag(&image));
     let running = || healthy().or_else(|| tag(service.image()));
     let running = if doc.postgres_version.is_some() && doc.spock_version.is_some() { None } else { running() };
     let postgres = doc.postgres_version.clone().or_else(|| running.as_ref().map(|tag| tag.postgres.to_string()))?;
@@ -77,7 +77,7 @@ pub fn effective(
         None => return plain(service.image(), ImageOrigin::Runs),
     };
     let found = match facts.versions() {
-        Fact::Known { value, .. } => of_manifest(group, doc, service, world, value),
+        Fact::Known { value, .. } => of_manifest(doc, service, world, value),
         Fact::Failed { why, .. } => Err(format!("the version manifest could not be loaded: {}", why.text())),
         Fact::Unknown | Fact::Pending => return EffectiveImage { image: None, asking: true, ..plain("", origin) },
     };
@@ -91,25 +91,18 @@ pub fn effective(
 }
 
 /// Returns the image that a service would get now if its pin followed the version manifest; `None` if that is not known.
-pub(crate) fn image_of_manifest(
-    group: &GroupKey,
-    doc: &PinDoc,
-    service: &Service,
-    world: &World,
-    facts: &Facts,
-) -> Option<String> {
-    of_manifest(group, doc, service, world, facts.versions().known()?).ok().map(|(image, _)| image)
+pub(crate) fn image_of_manifest(doc: &PinDoc, service: &Service, world: &World, facts: &Facts) -> Option<String> {
+    of_manifest(doc, service, world, facts.versions().known()?).ok().map(|(image, _)| image)
 }
 
 fn of_manifest(
-    group: &GroupKey,
     doc: &PinDoc,
     service: &Service,
     world: &World,
     manifest: &VersionManifest,
 ) -> Result<(String, String), String> {
     let entry: &VersionEntry = if is_postgres(service) {
-        let asked = asked(group, doc, service, world).ok_or(
+        let asked = asked(doc, service, world).ok_or(
             "no version is set, and the running image does not name one: set `postgres_version` and `spock_version`",
         )?;
         manifest.postgres(&asked.postgres, &asked.spock)?

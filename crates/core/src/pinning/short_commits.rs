@@ -1,7 +1,7 @@
 //! Pins that name a commit by some of its digits. A plan stores the whole tag.
 
 use super::covered_by;
-use crate::history::replaced_targets;
+use crate::history::images_had;
 use crate::image::registry::Facts;
 use crate::image::registry::typed_tag::TypedTag;
 use crate::pins::{self, PinDoc, PinScope};
@@ -21,9 +21,7 @@ pub(crate) fn read_typed(image: &ImageRef, services: &[&Service], world: &World,
     }
     let mut had = Vec::new();
     for service in services {
-        let earlier =
-            replaced_targets(world, &GroupKey::of(service), service).into_iter().map(|target| target.places.image);
-        let images = earlier.chain([service.image().to_owned()]).filter_map(|text| ImageRef::parse(&text).ok());
+        let images = images_had(world, service).into_iter().filter_map(|text| ImageRef::parse(text).ok());
         had.extend(images.filter(|other| other.same_repository(image)).filter_map(|other| other.tag));
     }
     TypedTag::read(typed, had.iter().map(String::as_str), listed.known().map(AsRef::as_ref))

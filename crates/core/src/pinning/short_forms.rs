@@ -47,7 +47,7 @@ pub fn images_of(world: &World, facts: &Facts, group: &GroupKey, key: &PinScope,
     let mut images = Vec::new();
     for service in world.members(group).filter(|service| covers(key, group, service)) {
         images.push(service.image().to_owned());
-        images.extend(earlier(world, group, service, facts, now).into_iter().map(|had| had.places.image));
+        images.extend(earlier(world, service, facts, now).into_iter().map(|had| had.places.image));
     }
     images
 }

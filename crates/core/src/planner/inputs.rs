@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::ImagePlaces;
+use crate::history::Past;
 use crate::image::registry::Facts;
 use crate::journal::GroupHistory;
 use crate::pins::{PinDoc, PinScope};
@@ -87,6 +88,10 @@ impl<'a> Inputs<'a> {
     /// Creates a finding about the group as a whole.
     pub(super) fn finding(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
         Finding::new(severity, code, self.group.to_string(), message)
+    }
+
+    pub(super) fn past<'s>(&'s self, service: &'s Service) -> Past<'s> {
+        Past::of(self.world, service)
     }
 
     pub(super) fn restores_release(&self) -> bool {

@@ -407,7 +407,7 @@ mod tests {
         service.previous = Some(service.places.clone());
         service.places.image = "r.io/pg:bad".into();
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
-        let ask = |world: &World| way_back(world, &Facts::default(), &group(), &world.services["pg-n2-c-id"]);
+        let ask = |world: &World| way_back(world, &Facts::default(), &world.services["pg-n2-c-id"]);
         assert_eq!(ask(&world), TargetSearch::Needs([FactQuery::Tasks("pg-n2-c-id".into())].into()));
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
         let TargetSearch::Found(way) = ask(&world) else { panic!() };
@@ -432,7 +432,7 @@ mod tests {
         service.previous = Some(sample::places("r.io/pg:2"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![waits, old] }, sample::NOW);
-        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &group(), &service) else { panic!() };
+        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
         assert_eq!(
             (way.places.image.as_str(), way.source),
             (OLD, CandidateSource::OldTask),
@@ -458,7 +458,7 @@ mod tests {
         service.previous = Some(sample::places("r.io/pg:bad"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &group(), &service) else { panic!() };
+        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
         assert_eq!((way.places.image.as_str(), way.source), (OLD, CandidateSource::OldTask));
     }
 

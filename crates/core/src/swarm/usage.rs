@@ -153,7 +153,7 @@ impl NodeUsage {
     }
 
     /// Returns the higher share of bytes and inodes.
-    pub(crate) fn disk_percent(self) -> Option<u64> {
+    pub fn disk_percent(self) -> Option<u64> {
         self.disk_bytes.map(Share::percent).max(self.inodes.map(Share::percent))
     }
 

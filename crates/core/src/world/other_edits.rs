@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::World;
 use crate::finding::Code;
-use crate::plan::{PlacedImageStep, StepState};
+use crate::plan::StepState;
 use crate::reference::same;
 use crate::swarm::{GroupKey, HealthState, PartsHash, Service, SpecCopy, SpecDifference, Task, TemplateParts};
 
@@ -83,14 +83,10 @@ impl World {
     /// Returns whether the last change of a service's image was applied despite such an edit and did not succeed, and the spec
     /// still has the edit. That change made the engine forget the spec from before the edit.
     pub(crate) fn has_warned_of_edit(&self, service: &Service) -> bool {
-        let last = self.history(&GroupKey::of(service)).newest_first().find_map(|entry| {
-            let plan = &entry.record.as_ref()?.plan;
-            let PlacedImageStep { at, step, image } = plan.image_update(&service.id)?;
-            let is_unchanged = image.rest == service.rest
-                && [&image.from, &image.to].iter().any(|end| same(&end.image, service.image()));
-            Some(is_unchanged && entry.step_state(at) != StepState::Done && plan.finds(Code::OtherEdit, &step.name))
-        });
-        last == Some(true)
+        let Some(last) = self.history(&GroupKey::of(service)).updates_of(&service.id).next() else { return false };
+        let has_image = same(&last.image.from.image, service.image()) || same(&last.image.to.image, service.image());
+        let is_unchanged = has_image && last.image.rest == service.rest;
+        is_unchanged && last.state != StepState::Done && last.plan.finds(Code::OtherEdit, &last.step.name)
     }
 }
 

@@ -116,14 +116,6 @@ impl World {
         &self.service_events.all
     }
 
-    /// Iterates over the images that were replaced in a service, each with the time.
-    pub(crate) fn replaced_images(&self, service: &ServiceId) -> impl Iterator<Item = (&str, Time)> {
-        self.service_events.all.iter().filter_map(move |event| match &event.kind {
-            ServiceEventKind::Image { from, .. } if event.service == *service => Some((from.as_str(), event.at)),
-            _ => None,
-        })
-    }
-
     /// Returns whether the engine was asked for the events that it remembers.
     pub fn knows_service_events(&self) -> bool {
         self.service_events.remembered.is_some()

@@ -13,6 +13,7 @@ use pinnace_core::timeline::RepairWatch;
 use super::edited_object::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
+use pinnace_core::change::{Decision, OnFailure, next};
 
 /// The interval between two readings.
 const LOOK: Duration = Duration::from_millis(250);
@@ -343,5 +344,18 @@ impl<'a> Watch<'a> {
     fn given_up(&self) -> Option<WatchEnd> {
         let wait = self.wait.value.as_ref()?;
         Some(WatchEnd::Failed(Problem::new(format!("stuck: {wait}"), wait.hint())))
+    }
+}
+
+impl ChangeRun {
+    /// Returns whether a step has failed and takes the others of its wave back, so that there is no point in waiting for them.
+    pub(super) fn undoes_wave(&self, turn: Turn<'_>) -> bool {
+        turn.direction == Direction::Forward
+            && turn.step.wave.is_some()
+            && self.options.mode.on_failure == OnFailure::RollBackAll
+            && match next(&self.record.plan, &self.progress, self.options.mode) {
+                Decision::RollBack(at) => !self.record.plan.steps[at].expects.was_failing,
+                _ => false,
+            }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history::recording::{Recorder, Recording, failed_image_queries, reads_closely};
 use pinnace_core::history::{TimelineEntry, incident_timeline};
-use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::{concerns, running_logs};
 use pinnace_core::finding::Severity;
-use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
+use pinnace_core::image::registry::{FactQuery, FactUpdate};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};

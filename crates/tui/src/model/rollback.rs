@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::cause::way_before_last_deploy;
 use pinnace_core::history::{
-    CandidateSource, DockerRollback, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions,
+    CandidateSource, DockerRollback, RollbackTarget, TargetSearch, evidence, images_had, offers_parts, revisions,
     undoes_rollback,
 };
 use pinnace_core::image::registry::FactQuery;
@@ -88,11 +88,8 @@ fn search(
     (one, group, service): (&ClusterState, GroupKey, &Service),
 ) -> SelectedRollback {
     let ends_hold = one.world.state(&service.id) == HealthState::HeldLong && one.world.has_leftover_hold(service);
-    let search = if ends_hold {
-        TargetSearch::NoneKnown
-    } else {
-        way_before_last_deploy(&one.world, &one.facts, &group, service)
-    };
+    let search =
+        if ends_hold { TargetSearch::NoneKnown } else { way_before_last_deploy(&one.world, &one.facts, service) };
     let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
     let summary = match &search {
         TargetSearch::Found(target) => Some(summary(model.now, one, service, target)),
@@ -102,16 +99,15 @@ fn search(
     // Its plan could only try what Docker rolled back.
     let would_undo =
         one.world.state(&service.id).is_trouble() && DockerRollback::of(&one.world, &group, service).is_some();
-    let is_choice = has_none
-        && !ends_hold
-        && (would_undo || (!has_other_edit && had_others(&one.world, &group, service, model.now)));
+    let is_choice =
+        has_none && !ends_hold && (would_undo || (!has_other_edit && images_had(&one.world, service).len() > 1));
     let is_without_image = search == TargetSearch::NoneKnown && !is_choice && !has_other_edit;
     SelectedRollback {
         cluster,
         service: service.id.clone(),
         at: model.now,
         is_choice,
-        offers_parts: is_without_image && offers_parts(&one.world, &group, service),
+        offers_parts: is_without_image && offers_parts(&one.world, service),
         has_other_edit,
         ends_hold,
         search,
@@ -121,12 +117,11 @@ fn search(
 
 fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarget) -> RollbackTargetSummary {
     let world = &one.world;
-    let group = &GroupKey::of(service);
     let source = match way.source {
         CandidateSource::OldTask => "from an old task",
         _ => "",
     };
-    let past = evidence(world, group, service, &way.places.image);
+    let past = evidence(world, service, &way.places.image);
     let ago = match way.at {
         _ if let CandidateSource::Release(number) = way.source => format!("from release {number}"),
         _ if past.in_sibling => "runs in another db node".to_owned(),
@@ -137,10 +132,10 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
     };
     let note = [ago.as_str(), source].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
     let (image, _) = apart(&way.places.image, service.image());
-    let doubt = if way.may_be_present_build(world, &one.facts, group, service) { "?" } else { "" };
+    let doubt = if way.may_be_present_build(world, &one.facts, service) { "?" } else { "" };
     RollbackTargetSummary {
         image: clean(&format!("{image}{doubt}")),
-        undoes_rollback: undoes_rollback(world, group, service, &way.places.image),
+        undoes_rollback: undoes_rollback(world, service, &way.places.image),
 
         note,
         parts: undone_parts(one, service, way),
@@ -149,7 +144,7 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
 
 fn undone_parts(one: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
     let target = way.revision.as_deref()?;
-    let names = revisions(&one.world, &GroupKey::of(service), service).first()?.part_names(target);
+    let names = revisions(&one.world, service).first()?.part_names(target);
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
         with_image: !same(&way.places.image, service.image()),

@@ -29,10 +29,7 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name });
     }
-    if !matches!(
-        way_before_last_deploy(world, &one.facts, &its_group, root),
-        TargetSearch::Found(_) | TargetSearch::Needs(_)
-    ) {
+    if !matches!(way_before_last_deploy(world, &one.facts, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
         return None;
     }
     let scope =

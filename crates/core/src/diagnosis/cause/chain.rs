@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::prepare;
 use super::suspect::{Cause, Event, Link, Suspect, UsedService, decide};
 use super::trouble::{Trouble, was_failing};
-use crate::history::Write;
+use crate::history::{Deploy, last_deploy};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
@@ -156,19 +156,19 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
     let timeline = world.timeline(service);
     let restarted = timeline.restart();
     // If a task of the deploy ran and has ended, the present ones came with a restart, however soon that was.
-    let ran_before = |write: &Write<'_>| {
+    let ran_before = |deploy: &Deploy<'_>| {
         let mut ended = timeline.runs.iter().filter(|run| run.is_current && run.has_crashed());
         ended.any(|run| {
-            (Some(write.at.before(SLACK))..restarted).contains(&run.task.created) && run.uptime.at_least >= USUAL_START
+            (Some(deploy.at.before(SLACK))..restarted).contains(&run.task.created) && run.uptime.at_least >= USUAL_START
         })
     };
-    match Write::last(world, service) {
-        Some(write) if restarted.is_none_or(|at| at.since(write.at) <= ROLLOUT) && !ran_before(&write) => {
-            let at = Some(write.at);
-            let is_repair = was_failing(world, &timeline, write.at);
+    match last_deploy(world, service) {
+        Some(deploy) if restarted.is_none_or(|at| at.since(deploy.at) <= ROLLOUT) && !ran_before(&deploy) => {
+            let at = Some(deploy.at);
+            let is_repair = was_failing(world, &timeline, deploy.at);
             // To undo a repair would bring back what failed.
             let remedy = (!is_repair && service.rollback().is_none()).then_some(RootRemedy::RollBack);
-            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(write), at) })
+            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(deploy), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
     }

@@ -8,7 +8,7 @@ use super::prepare;
 use super::rules::node;
 use super::suspect::{Cause, Event, Suspect, decide};
 use super::trouble::Trouble;
-use crate::history::{TargetSearch, has_gone_back, has_own_trouble, revisions, whole_way_back, widen_to_last_deploy};
+use crate::history::{Past, TargetSearch, default_target, has_own_trouble, revisions, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
 use crate::timeline::RunVerdict;
@@ -62,9 +62,9 @@ pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
     if !world.errs_since_deploy(&service.id) {
         return false;
     }
-    let group = GroupKey::of(service);
-    let all = revisions(world, &group, service);
-    all.get(1).is_some_and(|before| before.verdict == RunVerdict::FailedHere) && !has_gone_back(world, &group, service)
+    let all = revisions(world, service);
+    all.get(1).is_some_and(|before| before.verdict == RunVerdict::FailedHere)
+        && !Past::of(world, service).has_gone_back()
 }
 
 /// Returns all suspects, those that hold first.
@@ -87,14 +87,14 @@ pub fn root_to_mend<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Se
 }
 
 /// Finds the default rollback target of a service.
-pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
-    whole_way_back(world, facts, group, service, fails_although_running(world, service))
+pub fn way_back(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
+    default_target(&Past::of(world, service), facts, fails_although_running(world, service))
 }
 
 /// Finds the target that the console offers: for a healthy service, all that its last deploy replaced.
-pub fn way_before_last_deploy(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
-    let search = way_back(world, facts, group, service);
-    if may_undo_last_deploy(world, service) { widen_to_last_deploy(world, group, service, search) } else { search }
+pub fn way_before_last_deploy(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
+    let search = way_back(world, facts, service);
+    if may_undo_last_deploy(world, service) { widen_to_last_deploy(&Past::of(world, service), search) } else { search }
 }
 
 /// A failing service goes to what worked, whatever changed last. The other parts of a pgEdge database belong to its control plane.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use crate::history::Write;
+use crate::history::Deploy;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
 use crate::time::Time;
@@ -112,7 +112,7 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
 }
 
 pub(super) enum Cause<'a> {
-    Deploy(Write<'a>),
+    Deploy(Deploy<'a>),
     /// It has failed since it was created.
     FirstDeploy,
     /// A revision that it no longer has.
@@ -173,7 +173,7 @@ impl<'a> UsedService<'a> {
 }
 
 pub(super) enum Event<'a> {
-    Changed(Write<'a>),
+    Changed(Deploy<'a>),
     Restarted,
     /// It started anew during the trouble, which that may have ended.
     Returned,
@@ -196,12 +196,11 @@ mod tests {
 
     #[test]
     fn the_table_names_a_cause_only_if_nothing_speaks_against_it() {
-        let write = || Write { at: Time(0), images: None, edits: Vec::new() };
-        let deploy = |link| Suspect::new(Cause::Deploy(write()), link);
+        let deploy = |link| Suspect::new(Cause::Deploy(Deploy::default()), link);
         let used = |event, fails_others, link| {
             Suspect::new(Cause::Service(UsedService { fails_others, ..UsedService::new("db", event, None) }), link)
         };
-        let changed = |fails_others| used(Event::Changed(write()), fails_others, Link::Named);
+        let changed = |fails_others| used(Event::Changed(Deploy::default()), fails_others, Link::Named);
         let node = crate::sample::node("a");
         let from_start = || deploy(Link::FailedFromFirstTask);
         for (mut suspects, expected) in [

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::rules::Beginning;
 use super::rules::limits::STILL_FAILING;
-use crate::history::Write;
 use crate::history::rebuilt::ran_by_tag;
+use crate::history::{Deploy, Past};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
@@ -24,7 +24,7 @@ pub(in crate::diagnosis) struct Trouble<'a> {
     /// The newest first.
     pub failures: Vec<&'a Task>,
     pub began: Beginning,
-    pub deploy: Option<Write<'a>>,
+    pub deploy: Option<Deploy<'a>>,
     /// Set if the failures are those of a revision that the service no longer has.
     pub is_replaced: bool,
     /// Set if it is known to have returned to the revision before that one.
@@ -58,11 +58,8 @@ impl<'a> Trouble<'a> {
         let own = tasks.iter().filter(|task| service.is_revision_of(task) || ran_by_tag(world, service, task));
         let own = own.min_by_key(|task| task.created);
         let is_taken_back = replaced.is_some() && (service.rollback().is_some() || own?.created < first?.created);
-        let deploy = match replaced {
-            Some(_) if is_taken_back => Write::between(own?, first?),
-            Some(_) => Write::between(first?, own?),
-            None => Write::last(world, service),
-        };
+        let past = Past::of(world, service);
+        let deploy = if is_taken_back { past.deploy_of(first?) } else { past.last_deploy() }.cloned();
         let (at, is_forgotten) = if is_wrong {
             (health.since.unwrap_or(now), health.since_is_least || health.since.is_none())
         } else {
@@ -156,7 +153,7 @@ impl<'a> Trouble<'a> {
     /// Returns those of them that started after its last deploy. One that a rollback has kept does not show that its revision can
     /// still start: the release in between may have migrated its database.
     pub(crate) fn later_survivors(&self) -> Vec<&'a Task> {
-        let deployed = self.deploy.as_ref().map(|write| write.at.before(SLACK));
+        let deployed = self.deploy.as_ref().map(|deploy| deploy.at.before(SLACK));
         self.survivors().into_iter().filter(|task| task.created >= deployed).collect()
     }
 

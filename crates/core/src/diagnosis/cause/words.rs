@@ -6,7 +6,7 @@ use super::trouble::Trouble;
 use crate::diagnosis::cause::causes;
 use crate::diagnosis::next_step::{advice, free_space, remedy, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
-use crate::history::Write;
+use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, same, short};
 use crate::swarm::{Availability, Node, NodeState, ServiceMode};
@@ -242,7 +242,7 @@ impl Trouble<'_> {
         })
     }
 
-    fn own_deploy(&self, deploy: &Write<'_>, link: Option<Link>) -> Worded {
+    fn own_deploy(&self, deploy: &Deploy<'_>, link: Option<Link>) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
             ("the update", mend_root(name, None))

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::DiagnosisSuspect;
 use crate::diagnosis::NEIGHBOURS;
-use crate::history::Write;
+use crate::history::Past;
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Node, Service};
 use crate::text::clean;
@@ -82,26 +82,30 @@ pub(super) fn around(world: &World, service: &Service, used: &[&Service], began:
     chosen
 }
 
-/// Lists the last deploy of a service, and then its last other image and scaling among the engine's events.
+/// Lists the last deploy of a service, and then the last two of its other images and scalings.
 fn changes(world: &World, service: &Service) -> Vec<Happening> {
     let name = &service.name;
-    let last = Write::last(world, service);
+    let past = Past::of(world, service);
+    let last = past.last_deploy();
     let verb = if service.rollback().is_some() { "was rolled back" } else { "changed" };
     let mut all = Vec::from_iter(
-        last.as_ref().map(|write| Happening::new(write.at, &format!("{name} {verb}{}", write.describe(" its")))),
+        last.map(|deploy| Happening::new(deploy.at, &format!("{name} {verb}{}", deploy.describe(" its")))),
     );
-    let own = world.service_events().iter().rev().filter(|event| event.service == service.id);
-    let others = own.filter_map(|event| match &event.kind {
-        ServiceEventKind::Scaled { from, to } => {
-            Some(Happening::new(event.at, &format!("{name} was scaled from {from} to {to}")))
+
+    let mut others = Vec::new();
+    for deploy in past.deploys.iter().filter(|deploy| !deploy.or_earlier && last.is_none_or(|last| deploy.at < last.at))
+    {
+        if let Some((from, to)) = deploy.images().map(|(from, to)| apart(from, to)) {
+            others.push(Happening::new(deploy.at, &format!("{name} changed from {from} to {to}")));
         }
-        ServiceEventKind::Image { from, to } if last.as_ref().is_none_or(|write| !event.is_near(write.at)) => {
-            let (from, to) = apart(from, to);
-            Some(Happening::new(event.at, &format!("{name} changed from {from} to {to}")))
+    }
+    for event in world.service_events().iter().filter(|event| event.service == service.id) {
+        if let ServiceEventKind::Scaled { from, to } = event.kind {
+            others.push(Happening::new(event.at, &format!("{name} was scaled from {from} to {to}")));
         }
-        _ => None,
-    });
-    all.extend(others.take(2));
+    }
+    others.sort_by_key(|happening| std::cmp::Reverse(happening.at));
+    all.extend(others.into_iter().take(2));
     // Its previous spec outlasts the events.
     let scaled = service.previous_differs.iter().find_map(|edit| edit.before.zip(edit.after));
     let is_told =

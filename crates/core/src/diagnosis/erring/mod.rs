@@ -8,14 +8,15 @@ mod words;
 
 use self::rule::{Blame, ServerState, Signs};
 use self::servers::{ServerSign, SuspectServer};
-use crate::history::Write;
+use crate::history::{Deploy, last_deploy};
 use crate::swarm::Service;
 use crate::swarm::postmortem::{LoggedError, NewError, Topic};
 use crate::timeline::ErrorOnset;
 use crate::timeline::limits::{RECENT, SLACK};
 use crate::world::World;
 
-pub use self::words::{describe_quiet, describe_recovery};
+pub use self::words::describe_quiet;
+pub(crate) use self::words::describe_recovery;
 
 pub struct Erring<'a> {
     world: &'a World,
@@ -23,7 +24,7 @@ pub struct Erring<'a> {
     pub error: &'a LoggedError,
     blame: Blame,
     /// The deploy that the logs were compared across.
-    deploy: Option<Write<'a>>,
+    deploy: Option<Deploy<'a>>,
     server: Option<SuspectServer<'a>>,
 }
 
@@ -35,7 +36,7 @@ impl<'a> Erring<'a> {
         let onset = if deploy.is_some() { ErrorOnset::of(error) } else { ErrorOnset::Unknown };
         let server = servers::suspect(world, service, error);
 
-        let mut changed = deploy.iter().flat_map(|write| &write.edits).flat_map(|edit| &edit.names);
+        let mut changed = deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
         let may_be_elsewhere = match error.words.topic {
             Topic::Disk | Topic::Machine => true,
             Topic::Timeout | Topic::Connection | Topic::Password => world.named_in(service, &error.words).is_empty(),
@@ -76,7 +77,7 @@ impl<'a> Erring<'a> {
 }
 
 /// Returns the last deploy, if the task that was read is of its revision, and the log that stands for its start is of that time.
-fn compared_deploy<'a>(world: &'a World, service: &'a Service, error: &LoggedError) -> Option<Write<'a>> {
+fn compared_deploy<'a>(world: &'a World, service: &'a Service, error: &LoggedError) -> Option<Deploy<'a>> {
     let read = &world.running_log(&service.id)?.found.task;
     let task = world.running_tasks(&service.id).find(|task| task.id == *read)?;
     // What a rollback by Docker has replaced is no way back.
@@ -84,6 +85,6 @@ fn compared_deploy<'a>(world: &'a World, service: &'a Service, error: &LoggedErr
         return None;
     }
     let first_created = error.past?.deployed;
-    Write::last(world, service)
-        .filter(|write| (write.at.before(SLACK)..write.at.after(RECENT)).contains(&first_created))
+    last_deploy(world, service)
+        .filter(|deploy| (deploy.at.before(SLACK)..deploy.at.after(RECENT)).contains(&first_created))
 }

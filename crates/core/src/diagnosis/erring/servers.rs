@@ -1,7 +1,7 @@
 //! The server that may be why a running service logs errors.
 
 use crate::diagnosis::NEIGHBOURS;
-use crate::history::Write;
+use crate::history::{Deploy, last_deploy};
 use crate::swarm::postmortem::{LoggedError, Topic};
 use crate::swarm::{GroupKey, HealthState, Service};
 use crate::time::Time;
@@ -15,7 +15,7 @@ pub(super) struct SuspectServer<'a> {
 
 pub(super) enum ServerSign<'a> {
     Down,
-    Changed(Write<'a>),
+    Changed(Deploy<'a>),
     Restarted,
     FailsForOthers(&'a Service),
     /// It logs errors of its own since the same time, which a proxy passes on.
@@ -59,8 +59,8 @@ fn changed_in_between<'a>(world: &'a World, client: &'a Service, error: &LoggedE
     let past = error.past.filter(|past| past.is_beginning && !error.words.topic.is_own())?;
     let earliest = past.deployed.after(CERTAIN_DEPLOY).max(error.since().before(PATIENCE));
     world.used_by(client).take(NEIGHBOURS).find_map(|service| {
-        let write = Write::last(world, service).filter(|write| (earliest..=error.since()).contains(&write.at))?;
-        Some(SuspectServer { service, sign: ServerSign::Changed(write) })
+        let deploy = last_deploy(world, service).filter(|deploy| (earliest..=error.since()).contains(&deploy.at))?;
+        Some(SuspectServer { service, sign: ServerSign::Changed(deploy) })
     })
 }
 
@@ -87,8 +87,8 @@ fn sign<'a>(world: &'a World, client: &Service, server: &'a Service, error: &Log
 
     // A stack's services are written one after another.
     let is_just_before = |at: Time| (error.since().before(PATIENCE)..=error.since().after(USUAL_START)).contains(&at);
-    if let Some(write) = Write::last(world, server).filter(|write| is_just_before(write.at)) {
-        return Some(ServerSign::Changed(write));
+    if let Some(deploy) = last_deploy(world, server).filter(|deploy| is_just_before(deploy.at)) {
+        return Some(ServerSign::Changed(deploy));
     }
     let has_restarted = world.running_tasks(&server.id).any(|task| {
         task.since.is_some_and(is_just_before) && task.created > server.created.map(|at| at.after(USUAL_START))

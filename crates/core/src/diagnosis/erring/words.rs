@@ -5,9 +5,9 @@ use super::{Blame, Erring};
 use crate::diagnosis::cause::replicas_before_stop;
 use crate::diagnosis::next_step::{advice, remedy, step};
 use crate::diagnosis::{NextStep, Remedy};
-use crate::history::{Write, has_gone_back};
+use crate::history::{Deploy, Past};
 use crate::swarm::postmortem::{PreviousLog, Stretch, Topic};
-use crate::swarm::{GroupKey, HealthState, Service};
+use crate::swarm::{HealthState, Service};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
@@ -69,7 +69,7 @@ impl Erring<'_> {
         if let Some(SuspectServer { service, sign }) = &self.server {
             let what = match sign {
                 ServerSign::Down => "does not run".to_owned(),
-                ServerSign::Changed(write) => format!("changed{} when the errors began", write.describe(" its")),
+                ServerSign::Changed(deploy) => format!("changed{} when the errors began", deploy.describe(" its")),
                 ServerSign::Restarted => "restarted when the errors began".to_owned(),
                 ServerSign::FailsForOthers(other) => format!("fails for {} too", other.name),
                 ServerSign::LogsErrors => "has logged errors since the same time".to_owned(),
@@ -114,10 +114,7 @@ impl Erring<'_> {
                 }
                 _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
             },
-            (None, _)
-                if self.blame == Blame::Release
-                    && has_gone_back(self.world, &GroupKey::of(self.service), self.service) =>
-            {
+            (None, _) if self.blame == Blame::Release && Past::of(self.world, self.service).has_gone_back() => {
                 remedy("choose an earlier revision", Remedy::ChooseRevision(name))
             }
             (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
@@ -135,9 +132,9 @@ impl Erring<'_> {
 }
 
 /// A service whose tasks run gets only its image back, unless the command asks for more.
-fn roll_back(text: &str, service: &Service, write: &Write<'_>) -> NextStep {
+fn roll_back(text: &str, service: &Service, deploy: &Deploy<'_>) -> NextStep {
     let mut next = remedy(text, Remedy::RollBack(service.name.clone()));
-    if !write.edits.is_empty() {
+    if !deploy.edits.is_empty() {
         next.command += " --last-deploy";
     }
     next

@@ -199,7 +199,7 @@ impl<'a> RemedySearch<'a> {
         let service = self.service;
         self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
         let (world, facts) = (self.input.world, Facts::default());
-        let TargetSearch::Found(target) = way_back(world, &facts, &GroupKey::of(service), service) else {
+        let TargetSearch::Found(target) = way_back(world, &facts, service) else {
             return None;
         };
         let fits = |judged: &&JudgedNode<'_>| {

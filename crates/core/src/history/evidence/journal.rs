@@ -3,65 +3,65 @@
 use super::Clues;
 use crate::change::{ChangeState, OperatorCommand};
 use crate::finding::Code;
-use crate::history::revision::Revision;
-use crate::history::service_steps::{CandidateSource, unit_of};
-use crate::journal::ChangeEntry;
-use crate::plan::{ImageRecord, ObjectStep, PlacedImageStep, Replaced, RewriteEnd, Step, StepState};
+use crate::history::past::Past;
+use crate::history::{CandidateSource, Revision};
+use crate::journal::{ChangeEntry, JournaledStep, ServiceChange};
+use crate::plan::{ObjectStep, Replaced, RewriteEnd, Step, StepState};
 use crate::reference::same;
+use crate::swarm::SpecCopy;
 use crate::swarm::reason::Fault;
-use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
 use crate::timeline::{Clue, Sign, Timeline, Workload};
-use crate::world::World;
 
 impl Clues<'_> {
     pub(super) fn add_journal_of_image(&mut self, timeline: &Timeline<'_>) {
-        let Self { world, group, service, image, .. } = *self;
-        let mut sightings = world.history(group).sightings();
-        if let Some(last) = sightings.find(|seen| seen.service_id == service.id && same(image, &seen.places.image)) {
+        let Self { past, image, .. } = *self;
+        let service = past.service;
+        if let Some(last) = past.history().sightings_of(&service.id).find(|seen| same(image, &seen.places.image)) {
             self.found.push(Clue::seen(last.at));
         }
-        self.found.extend(journal_says(world, group, timeline, image));
-        self.found.extend(created_with(world, group, service, image));
-        // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
-        for (fared, at) in replaced(world, group, service, image) {
-            self.found.extend(fared.ran.then(|| Clue::seen(None)));
-            self.found.extend(fared.failed.then_some(Clue::failed_change(at)));
+        self.found.extend(journal_says(past, timeline, image));
+        self.found.extend(created_with(past, image));
+        // Each step says how the image that it found had fared. The engine forgets failed tasks.
+        for JournaledStep { entry, step, .. } in past.history().steps() {
+            if let Some(step) = step.service().filter(|step| *step.id == service.id && same(image, &step.from.image)) {
+                self.found.extend(step.fared.ran.then(|| Clue::seen(None)));
+                self.found.extend(
+                    step.fared.failed.then_some(Clue::failed_change(entry.slot.labels.at.or(entry.slot.created))),
+                );
+            }
         }
     }
 
     /// Returns when a rollback replaced the image although its failures had a better suspect.
     pub(super) fn excused_until(&self) -> Option<Time> {
-        self.world.history(self.group).newest_first().find_map(|entry| {
-            let plan = &entry.record.as_ref()?.plan;
-            let is_replaced = same(self.image, &plan.image_step(&self.service.id)?.image.from.image);
-            entry.slot.written.filter(|_| is_replaced && plan.finds(Code::OtherCause, &self.service.name))
-        })
+        let service = self.past.service;
+        let mut changes = self.past.history().image_steps_of(&service.id);
+        let excuse = changes.find(|change| {
+            same(self.image, &change.image.from.image) && change.plan.finds(Code::OtherCause, &service.name)
+        });
+        excuse?.entry.slot.written
     }
 
     /// Returns from when the image ran with an edit that a failed change was warned of. That change made the engine forget the edit.
     pub(super) fn edited_since(&self) -> Option<Time> {
-        let Self { world, group, service, image, .. } = *self;
-        if same(image, service.image()) && world.has_warned_of_edit(service) {
+        let Past { world, service, .. } = *self.past;
+        if same(self.image, service.image()) && world.has_warned_of_edit(service) {
             return Some(Time::default());
         }
-        world.history(group).newest_first().find_map(|entry| {
-            let plan = &entry.record.as_ref()?.plan;
-            let placed = plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image))?;
-            let has_failed = entry.step_state(placed.at) != StepState::Done;
-            Some(entry.slot.created.filter(|_| has_failed && plan.finds(Code::OtherEdit, &service.name)))
-        })?
+        let mut changes = self.past.history().image_steps_of(&service.id);
+        let change = changes.find(|change| same(self.image, &change.image.to.image))?;
+        let was_warned = change.state != StepState::Done && change.plan.finds(Code::OtherEdit, &service.name);
+        change.entry.slot.created.filter(|_| was_warned)
     }
 
     pub(super) fn add_journal_of_revision(&mut self, revision: &Revision) {
-        let Self { world, group, service, image, .. } = *self;
-        let history = world.history(group);
-        if let Some(last) = history.sightings().find(|seen| seen.service_id == service.id && revision.is_seen_in(seen))
-        {
+        let Self { past, image, .. } = *self;
+        let service = past.service;
+        if let Some(last) = past.history().sightings_of(&service.id).find(|seen| revision.is_seen_in(seen)) {
             self.found.push(Clue::seen(last.at));
         }
-        for entry in history.newest_first() {
-            let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
+        for ServiceChange { entry, image: step, state, .. } in past.history().updates_of(&service.id) {
             let is_it =
                 |image: &str, end: &RewriteEnd| revision.is(image, &SpecCopy { outer: None, ..end.revision.clone() });
             let rewrite = step.rewrite.as_ref().filter(|rewrite| rewrite.replaces == Replaced::ForTemplate);
@@ -99,76 +99,62 @@ fn was_watched(entry: &ChangeEntry) -> bool {
 }
 
 /// Returns the proof of a deploy that created the service with this image, and saw it work.
-fn created_with(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<Clue> {
-    let (entry, at, step) = world.history(group).newest_first().find_map(|entry| {
-        let mut steps = entry.record.as_ref()?.plan.active();
-        steps.find(|(_, step)| step.creates_service() && step.name == service.name).map(|(at, step)| (entry, at, step))
+fn created_with(past: &Past<'_>, text: &str) -> Option<Clue> {
+    let service = past.service;
+    let JournaledStep { entry, step, state, .. } = past.history().steps().find(|JournaledStep { step, .. }| {
+        step.action.is_active() && step.creates_service() && step.name == service.name
     })?;
     let has_image = matches!(step.object(), Some(ObjectStep::CreateService { image, .. }) if same(text, image));
     let has_run = step.effect.starts > 0 && step.expects.workload != Workload::Periodic;
     // Another tool may have removed it, and made another of that name.
     let is_same_service = service.created <= entry.slot.written;
-    let is_proof =
-        has_image && has_run && is_same_service && entry.step_state(at) == StepState::Done && was_watched(entry);
+    let is_proof = has_image && has_run && is_same_service && state == StepState::Done && was_watched(entry);
     is_proof.then(|| Clue::seen(entry.slot.created))
 }
 
-/// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
-fn replaced<'a>(
-    world: &'a World,
-    group: &GroupKey,
-    service: &'a Service,
-    text: &'a str,
-) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
-    let steps = world.history(group).newest_first().flat_map(|entry| {
-        let began = entry.slot.labels.at.or(entry.slot.created);
-        let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
-        steps.filter_map(Step::service).map(move |step| (step, began))
-    });
-    steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
-}
-
 /// Returns what the newest change to an image shows about it, among those that show anything.
-fn journal_says(world: &World, group: &GroupKey, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
-    let service = timeline.service;
+fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
+    let service = past.service;
     let mut lacked = None;
-    for entry in world.history(group).newest_first() {
-        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
-        let units = &plan.steps;
-        // Another number of replicas says nothing about the image: a new task may fail for lack of room.
-        let placed = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image));
-        let Some(PlacedImageStep { at, .. }) = placed else { continue };
-
-        let began = entry.slot.labels.at.or(entry.slot.created);
+    for change in past.history().image_steps_of(&service.id).filter(|change| same(text, &change.image.to.image)) {
+        let began = change.began();
         // A change of a service without tasks is done at once, and proves nothing.
-        let tasks = units.get(at).map_or(0, |step| step.effect.restarts + step.effect.stays);
-        // The last step that was touched is the one that failed: those before it may have gone back only because of it.
-        let is_last = (at + 1..units.len()).all(|later| entry.step_state(later) == StepState::Untouched);
-        // Any other part that changed with the image may have been the fault.
-        let is_culprit = entry.is_culprit(at).unwrap_or(is_last)
-            && units[at].rewrite().is_none_or(|rewrite| !rewrite.has_other_parts() && units[at].tries_build());
-        // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
-        let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
-            StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
-            state => matches!(state, StepState::Untouched | StepState::RolledBack),
-        };
-        let change = match entry.slot.labels.state {
-            ChangeState::Partial if units.iter().enumerate().all(is_kept) => ChangeState::Failed,
-            state => state,
-        };
-        match (entry.step_state(at), change) {
-            (StepState::Done, _) if tasks > 0 && was_watched(entry) => return Some(Clue::seen(began)),
-            _ if plan.finds(Code::OtherEdit, &service.name) || entry.slot.labels.is_refused(at) => {}
-            // Of a change that the operator took back or left in part, a step can have failed on its way back.
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_culprit => {
-                match timeline.fault(text, began) {
-                    None | Some(Fault::Program) => return Some(Clue::failed_change(began)),
-                    Some(Fault::Registry) => lacked = lacked.or(Some(Clue { at: began, sign: Sign::NoImage })),
-                    Some(Fault::Spec | Fault::Node) => {}
-                }
-            }
-            _ => {}
+        let has_tasks = change.step.effect.restarts + change.step.effect.stays > 0;
+        if change.state == StepState::Done && has_tasks && was_watched(change.entry) {
+            return Some(Clue::seen(began));
+        }
+        if !failed_by_image(&change) || change.plan.finds(Code::OtherEdit, &service.name) {
+            continue;
+        }
+        match timeline.fault(text, began) {
+            None | Some(Fault::Program) => return Some(Clue::failed_change(began)),
+            Some(Fault::Registry) => lacked = lacked.or(Some(Clue { at: began, sign: Sign::NoImage })),
+            Some(Fault::Spec | Fault::Node) => {}
         }
     }
     lacked
+}
+
+/// Returns whether a change failed at this step, which changed nothing but the image.
+fn failed_by_image(change: &ServiceChange<'_>) -> bool {
+    let ServiceChange { entry, plan, at, step, state, .. } = *change;
+    if !matches!(state, StepState::Failed | StepState::RolledBack) || entry.slot.labels.is_refused(at) {
+        return false;
+    }
+    // The last step that was touched is the one that failed: those before it may have gone back only because of it.
+    let is_last = (at + 1..plan.steps.len()).all(|later| entry.step_state(later) == StepState::Untouched);
+    let has_other_parts = step.rewrite().is_some_and(|rewrite| rewrite.has_other_parts() || !step.tries_build());
+    if !entry.is_culprit(at).unwrap_or(is_last) || has_other_parts {
+        return false;
+    }
+    // A rollback that nobody ordered leaves services that were failing before. Of a change that the operator took back or left in
+    // part, a step can have failed on its way back.
+    let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
+        StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
+        state => matches!(state, StepState::Untouched | StepState::RolledBack),
+    };
+    match entry.slot.labels.state {
+        ChangeState::Partial => plan.steps.iter().enumerate().all(is_kept),
+        state => state == ChangeState::Failed,
+    }
 }

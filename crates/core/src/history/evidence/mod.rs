@@ -5,34 +5,39 @@ mod outages;
 mod provenance;
 mod rolled_back;
 
-use std::collections::BTreeMap;
-
 pub(crate) use outages::Outages;
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};
 
-use super::revision::Revision;
-use super::service_steps::CandidateSource;
-use crate::plan::{PlacedImageStep, StepState};
+use super::CandidateSource;
+use super::past::{Deploy, Past, Template};
 use crate::reference::same;
-use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task};
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, UpdateState};
 use crate::timeline::limits::SETTLED;
-use crate::timeline::{Clue, Evidence, RunState, RunVerdict};
+use crate::timeline::{Clue, Evidence, RunVerdict};
 use crate::world::World;
 
 struct Clues<'a> {
-    world: &'a World,
-    group: &'a GroupKey,
-    service: &'a Service,
+    past: &'a Past<'a>,
     image: &'a str,
     found: Vec<Clue>,
 }
 
 impl Clues<'_> {
+    /// Adds the failures that only Docker's events still show: it pauses a rollout if a task fails.
+    fn add_paused_rollouts(&mut self, is_meant: impl Fn(&Deploy<'_>) -> bool) {
+        for deploy in self.past.deploys[1..].iter().filter(|deploy| is_meant(deploy)) {
+            let is_forgotten = deploy.change.is_none() && deploy.tasks().next().is_none();
+            if is_forgotten && deploy.rollout == Some(&UpdateState::Paused) {
+                self.found.push(Clue::failed_change(Some(deploy.at)));
+            }
+        }
+    }
+
     /// Drops the failures of tasks that have another explanation.
     fn excuse(&mut self) {
         if self.found.iter().any(Clue::is_failure) {
-            let outages = Outages::around(self.world, self.service);
+            let outages = Outages::in_past(self.past);
             let until = self.excused_until();
             self.found
                 .retain(|clue| !clue.is_failure() || clue.at.is_none_or(|at| Some(at) > until && !outages.explain(at)));
@@ -41,13 +46,23 @@ impl Clues<'_> {
 }
 
 /// Returns the evidence about an image, by text or digest, with whatever templates it had.
-pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str) -> Evidence {
-    let mut clues = Clues { world, group, service, image, found: Vec::new() };
+pub fn evidence(world: &World, service: &Service, image: &str) -> Evidence {
+    of_image(&Past::of(world, service), image)
+}
+
+pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
+    let Past { world, ref group, service, .. } = *past;
+    let mut clues = Clues { past, image, found: Vec::new() };
     let timeline = world.timeline(service);
     let mut listed = timeline.clues();
     listed.retain(|(task, _)| same(image, &task.image));
     let remembered = world.task_log(&service.id).remembered.iter().filter(|known| same(image, &known.image));
     clues.found.extend(listed.iter().map(|(_, clue)| *clue).chain(remembered.map(|known| known.clue)));
+    if clues.found.is_empty() {
+        clues.add_paused_rollouts(|deploy| {
+            same(image, deploy.image) && deploy.images().is_some() && deploy.edits.is_empty()
+        });
+    }
     let edited = clues.edited_since();
     clues.found.retain(|clue| clue.concerns_image() && !(clue.is_failure() && edited.is_some() && clue.at >= edited));
     clues.excuse();
@@ -69,28 +84,27 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
 }
 
 /// Returns the evidence about a revision, with the clues of its listed tasks. The journal counts only where tasks say nothing.
-pub(super) fn of_revision(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    revision: &Revision,
-    found: Vec<Clue>,
-) -> Evidence {
+pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evidence {
+    let Past { world, ref group, service, .. } = *past;
+    let revision = &past.copies[copy].revision;
     if revision.source != CandidateSource::Now
         && world.releases(group).crashed(&service.name).any(|spec| revision.is_in(spec))
     {
         return Evidence::weigh(&[Clue::failed_change(None)]);
     }
     let image = &revision.places.image;
-    let mut clues = Clues { world, group, service, image, found };
+    let mut clues = Clues { past, image, found };
     let remembered = world.task_log(&service.id).remembered.iter();
     let remembered =
         remembered.filter(|known| known.template.as_deref() == Some(&revision.text) && same(image, &known.image));
     clues.found.extend(remembered.map(|known| known.clue));
+    if clues.found.is_empty() {
+        clues.add_paused_rollouts(|deploy| deploy.template == Template::Copy(copy));
+    }
     clues.excuse();
     if clues.found.is_empty() && revision.source != CandidateSource::Now {
         clues.add_journal_of_revision(revision);
-        if clues.found.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
+        if clues.found.is_empty() && !same(image, service.image()) && of_image(past, image).has_failed() {
             clues.found.push(Clue::failed_change(None));
         }
     }
@@ -117,63 +131,48 @@ fn is_well(world: &World, service: &Service) -> bool {
 }
 
 /// Returns whether an image is proven to have run in this very service.
-pub(crate) fn ran_here(world: &World, group: &GroupKey, service: &Service, text: &str) -> bool {
-    let past = evidence(world, group, service, text);
+pub(crate) fn ran_here(world: &World, service: &Service, text: &str) -> bool {
+    let past = evidence(world, service, text);
     // Another instance has its own data: what runs there may not run on the data here.
     past.verdict == RunVerdict::Ran && !past.in_sibling
 }
 
 /// Returns whether an image is known to have failed in a service, and not to have run well since.
-pub fn failed_here(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    evidence(world, group, service, image).has_failed()
+pub fn failed_here(world: &World, service: &Service, image: &str) -> bool {
+    evidence(world, service, image).has_failed()
 }
 
-/// Returns the image that last ran well in a service: the current one if the service is healthy, else the
-/// newest earlier one that is proven to have run. Without proof, it is the newest one that is not known to have
-/// failed: the checks that compare versions must not be lost for lack of proof.
-pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -> Option<String> {
+/// Returns the image that last ran well in a service: the current one if the service is healthy, else the newest one that is proven
+/// to have run. Without proof, it is the newest one that is not known to have failed: the checks that compare versions must not be
+/// lost for lack of proof.
+pub(crate) fn last_healthy(world: &World, service: &Service) -> Option<String> {
     if is_well(world, service) {
         return Some(service.image().to_owned());
     }
-    let timeline = world.timeline(service);
-    let well = |image: &str| {
-        let past = evidence(world, group, service, image);
-        !past.has_failed() && !past.was_missing
-    };
-    let newest = |tasks: Vec<&Task>| {
-        // Thousands of tasks can have one image, whose evidence reads all of them.
-        let mut known = BTreeMap::new();
-        let tasks =
-            tasks.into_iter().filter(|task| *known.entry(task.image.as_str()).or_insert_with(|| well(&task.image)));
-        tasks.max_by_key(|task| task.since.or(task.created)).map(|task| task.image.to_string())
-    };
-    let of_journal = || {
-        world.history(group).newest_first().find_map(|entry| {
-            let PlacedImageStep { at, image, .. } = entry.record.as_ref()?.plan.image_step(&service.id)?;
-
-            let to = (entry.step_state(at) == StepState::Done).then_some(&image.to.image);
-            to.into_iter().chain([&image.from.image]).find(|image| well(image)).cloned()
-        })
-    };
-    let previous = || service.previous.as_ref().map(|previous| previous.image.clone()).filter(|image| well(image));
     // For a stopped service, or one whose node is down, the spec is the last evidence.
     let state = world.health(&service.id).map(|health| health.state);
     let rests = matches!(state, Some(HealthState::Stopped | HealthState::NodeDown | HealthState::Unknown));
-    let spec = || (rests && well(service.image())).then(|| service.image().to_owned());
-    let stopped = timeline.runs.iter().filter(|run| run.state == RunState::Stopped && run.task.had_its_image());
-    newest(timeline.proven_tasks().collect())
-        .or_else(of_journal)
-        .or_else(spec)
-        .or_else(previous)
-        .or_else(|| newest(stopped.map(|run| run.task).collect()))
+    let past = Past::of(world, service);
+    let mut unproven = None;
+    for (at, deploy) in past.images().into_iter().enumerate() {
+        let evidence = of_image(&past, deploy.image);
+        if evidence.is_good() && !evidence.in_sibling {
+            return Some(deploy.image.to_owned());
+        }
+        if !evidence.has_failed() && !evidence.was_missing && (at > 0 || rests) {
+            unproven.get_or_insert(deploy.image);
+        }
+    }
+    unproven.map(str::to_owned)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::change::ChangeState;
+    use crate::plan::StepState;
     use crate::sample;
-    use crate::swarm::{ServiceMode, TaskState};
+    use crate::swarm::{ServiceMode, Task, TaskState};
     use crate::time::Time;
     use crate::world::Observation;
 
@@ -192,8 +191,7 @@ mod tests {
     #[test]
     fn the_last_that_ran_well() {
         let mut service = sample::service("web", "r/web:bad");
-        let group = GroupKey::of(&service);
-        let healthy = |service: &Service, tasks| last_healthy(&world(service, tasks), &group, service);
+        let healthy = |service: &Service, tasks| last_healthy(&world(service, tasks), service);
         let failed = |ago| task("f", &service, "r/web:bad", TaskState::Rejected, ago);
         let old = |image: &str, ago| task(image, &service, image, TaskState::Shutdown, ago);
         let ran = healthy(&service, vec![failed(1), old("r/web:1", 500), old("r/web:0", 900)]);
@@ -209,7 +207,7 @@ mod tests {
     /// What the tasks of an image say about it, beside a service that runs another one.
     fn past(tasks: Vec<Task>) -> Evidence {
         let service = sample::service("web", "r/web:now");
-        evidence(&world(&service, tasks), &GroupKey::of(&service), &service, "r/web:x")
+        evidence(&world(&service, tasks), &service, "r/web:x")
     }
 
     /// A task of the image that lived for this time and ended ten minutes ago.
@@ -278,7 +276,7 @@ mod tests {
             world.apply(Observation::Services(vec![next.clone()]), sample::NOW);
             let failed = task("f", &next, "r/web:now", TaskState::Rejected, 1);
             world.apply(Observation::Tasks { service: next.id.clone(), tasks: vec![failed] }, sample::NOW);
-            let found = evidence(&world, &GroupKey::of(&next), &next, "r/web:x");
+            let found = evidence(&world, &next, "r/web:x");
             assert_eq!(found.verdict, verdict, "seen for {ago} s");
         }
     }
@@ -320,22 +318,20 @@ mod tests {
     #[test]
     fn what_did_well_later_has_not_failed() {
         let service = sample::service("web", "r/web:bad");
-        let group = GroupKey::of(&service);
         let mut world = world(&service, vec![task("f", &service, "r/web:bad", TaskState::Rejected, 1)]);
         changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
-        assert!(failed_here(&world, &group, &service, "r/web:x") && !ran_here(&world, &group, &service, "r/web:x"));
+        assert!(failed_here(&world, &service, "r/web:x") && !ran_here(&world, &service, "r/web:x"));
         changed(&mut world, &service, 2, "r/web:x", StepState::Done);
-        assert!(!failed_here(&world, &group, &service, "r/web:x") && ran_here(&world, &group, &service, "r/web:x"));
+        assert!(!failed_here(&world, &service, "r/web:x") && ran_here(&world, &service, "r/web:x"));
         changed(&mut world, &service, 3, "r/web:x", StepState::Failed);
-        assert!(failed_here(&world, &group, &service, "r/web:x"), "the newest word counts");
+        assert!(failed_here(&world, &service, "r/web:x"), "the newest word counts");
     }
 
     #[test]
     fn what_was_only_written_did_not_run() {
         let mut service = sample::service("pg", "r/pg:17");
         service.previous = Some(sample::places("r/pg:18"));
-        let group = GroupKey::of(&service);
-        let ran = |service: &Service, tasks, text: &str| ran_here(&world(service, tasks), &group, service, text);
+        let ran = |service: &Service, tasks, text: &str| ran_here(&world(service, tasks), service, text);
         assert!(!ran(&service, vec![], "r/pg:18"), "the engine's previous spec is no proof");
         let waits = task("w", &service, "r/pg:17", TaskState::Pending, 5);
         assert!(!ran(&service, vec![waits], "r/pg:17"), "nor is the spec of what never started");
@@ -344,11 +340,11 @@ mod tests {
         let old = task("o", &service, "r/pg:16", TaskState::Shutdown, 900);
         let loops =
             vec![ends(50), ends(40), ends(30), task("n", &service, "r/pg:17", TaskState::Running, 1), old.clone()];
-        assert_eq!(last_healthy(&world(&service, loops), &group, &service).as_deref(), Some("r/pg:16"));
+        assert_eq!(last_healthy(&world(&service, loops), &service).as_deref(), Some("r/pg:16"));
         let tasks = vec![ends(50), old];
         service.mode = crate::swarm::ServiceMode::Replicated(0);
         let stopped = world(&service, tasks);
-        assert_eq!(last_healthy(&stopped, &group, &service).as_deref(), Some("r/pg:16"));
+        assert_eq!(last_healthy(&stopped, &service).as_deref(), Some("r/pg:16"));
     }
 
     #[test]
@@ -369,12 +365,12 @@ mod tests {
             let up = task("up", &good, "r/web:x", TaskState::Running, 500);
             world.apply(Observation::Tasks { service: good.id.clone(), tasks: vec![up] }, sample::NOW);
             let group = GroupKey::of(&bad);
-            let found = evidence(&world, &group, &bad, "r/web:x");
+            let found = evidence(&world, &bad, "r/web:x");
             assert_eq!((found.verdict, found.in_sibling), (verdict, verdict == RunVerdict::Ran), "{group}");
             // What failed in the service itself outweighs it.
             let here = Task { image: "r/web:x".into(), ..failed };
             world.apply(Observation::Tasks { service: bad.id.clone(), tasks: vec![here] }, sample::NOW);
-            assert_eq!(evidence(&world, &group, &bad, "r/web:x").verdict, RunVerdict::FailedHere);
+            assert_eq!(evidence(&world, &bad, "r/web:x").verdict, RunVerdict::FailedHere);
         }
     }
 
@@ -396,7 +392,7 @@ mod tests {
         world.apply(Observation::Services(vec![next.clone()]), later(361));
         let bad = Task { image: "r/web:now".into(), ..failed.clone() };
         world.apply(Observation::Tasks { service: next.id.clone(), tasks: vec![failed, bad] }, later(362));
-        let found = evidence(&world, &GroupKey::of(&next), &next, "r/web:x");
+        let found = evidence(&world, &next, "r/web:x");
         assert_eq!((found.verdict, found.failed_last), (RunVerdict::Ran, true));
     }
 
@@ -406,12 +402,12 @@ mod tests {
         let group = GroupKey::of(&service);
         let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Rejected, 1)]);
         changed(&mut world, &service, 1, "r/web:x", StepState::Done);
-        assert_eq!(evidence(&world, &group, &service, "r/web:x").verdict, RunVerdict::Ran);
+        assert_eq!(evidence(&world, &service, "r/web:x").verdict, RunVerdict::Ran);
         let entry = world.history(&group).newest().unwrap();
         let (change, mut record) = (entry.slot.change.clone(), entry.record.clone().unwrap());
         record.plan.steps[0].effect = crate::plan::TaskImpact::default();
         world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
-        assert_eq!(evidence(&world, &group, &service, "r/web:x").verdict, RunVerdict::NotKnown);
+        assert_eq!(evidence(&world, &service, "r/web:x").verdict, RunVerdict::NotKnown);
     }
 
     #[test]
@@ -433,7 +429,7 @@ mod tests {
             let change = slot.change.clone();
             world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
             world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
-            assert_eq!(evidence(&world, &group, &service, "r/web:x").verdict, verdict, "{next:?}");
+            assert_eq!(evidence(&world, &service, "r/web:x").verdict, verdict, "{next:?}");
         }
     }
 
@@ -455,7 +451,7 @@ mod tests {
             let change = slot.change.clone();
             world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
             world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
-            let found = evidence(&world, &GroupKey::of(&service), &service, "r/web:x");
+            let found = evidence(&world, &service, "r/web:x");
             assert_eq!(found.verdict, verdict, "{is_repaired}");
         }
     }
@@ -469,7 +465,7 @@ mod tests {
             let mut world = World::default();
             world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
             world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-            let found = evidence(&world, &GroupKey::of(&service), &service, "r/agent:1");
+            let found = evidence(&world, &service, "r/agent:1");
             assert_eq!(found.verdict, verdict, "{running}");
         }
     }
@@ -480,7 +476,7 @@ mod tests {
         let bad = Task { exit_code: Some(3), ..task("f", &service, "r/web:x", TaskState::Failed, 60) };
         let mut world = world(&service, vec![bad]);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
-        let past = evidence(&world, &GroupKey::of(&service), &service, "r/web:x");
+        let past = evidence(&world, &service, "r/web:x");
         assert_eq!(past.verdict, RunVerdict::FailedHere);
     }
 

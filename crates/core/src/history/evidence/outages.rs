@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use crate::history::deploys::Write;
+use crate::history::past::{Past, last_deploy};
 use crate::swarm::{HealthState, Service};
 use crate::time::Time;
 use crate::timeline::limits::{POSSIBLE_DEPLOY, RECENT, SLACK, USUAL_START};
@@ -20,8 +20,13 @@ pub(crate) struct Outages<'a> {
 
 impl<'a> Outages<'a> {
     pub fn around(world: &'a World, client: &'a Service) -> Self {
+        Self::in_past(&Past::of(world, client))
+    }
+
+    pub(super) fn in_past(past: &Past<'a>) -> Self {
+        let Past { world, service: client, .. } = *past;
         let mut outages = Self::default();
-        let deployed = Write::last(world, client).map(|write| write.at).or(client.created).unwrap_or_default();
+        let deployed = past.last_deploy().map(|deploy| deploy.at).or(client.created).unwrap_or_default();
         for used in world.used_by(client) {
             let Some(health) = world.health(&used.id).filter(|health| health.workload == Workload::Server) else {
                 continue;
@@ -49,8 +54,8 @@ impl<'a> Outages<'a> {
                 outages.recovered.push(timeline);
             }
             // A later release of it may run, and yet not serve.
-            let released = Write::last(world, used).filter(|write| write.at.since(deployed) > POSSIBLE_DEPLOY);
-            outages.periods.extend(released.map(|write| write.at..=EVER));
+            let released = last_deploy(world, used).filter(|deploy| deploy.at.since(deployed) > POSSIBLE_DEPLOY);
+            outages.periods.extend(released.map(|deploy| deploy.at..=EVER));
         }
         outages
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::history::past::{Past, Source};
 use crate::image::registry::FactQuery;
 use crate::plan::Step;
 use crate::reference::is_named;
@@ -22,16 +23,12 @@ pub(crate) fn is_known_beside_journal(
     text: &str,
 ) -> Result<bool, BTreeSet<FactQuery>> {
     let is = |image: &str| is_named(text, image);
-    let previous = service.previous.as_ref().is_some_and(|previous| is(&previous.image));
-    let sibling = group.kind == GroupKind::Database && world.members(group).any(|other| is(other.image()));
     let history = world.history(group);
-    if is(service.image())
-        || previous
-        || sibling
-        || world.tasks(&service.id).iter().any(|task| is(&task.image))
+    let past = Past::of(world, service);
+    let mut sources = past.deploys.iter().filter(|deploy| is(deploy.image)).flat_map(|deploy| &deploy.sources);
+    if sources.any(|source| !matches!(source, Source::Before(_) | Source::After(_) | Source::Recorded(_)))
+        || (group.kind == GroupKind::Database && world.members(group).any(|other| is(other.image())))
         || world.task_log(&service.id).remembered.iter().any(|known| is(&known.image))
-        || world.replaced_images(&service.id).any(|(image, _)| is(image))
-        || world.releases(group).targets(&service.name).any(|(_, spec)| is(&spec.places.image))
         || history.known_here().any(|(id, image)| *id == service.id && is(image))
     {
         return Ok(true);
@@ -56,7 +53,7 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
         steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
             || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
     });
-    let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
+    let seen = || history.sightings_of(&service.id).find(|seen| is_named(text, &seen.places.image));
     let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
     match (named, seen()) {
         (Some(entry), _) => Some(format!("change {} by {}", entry.slot.name(), by(&entry.slot.labels.by))),

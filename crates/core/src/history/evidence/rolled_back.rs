@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::evidence;
 use crate::change::ChangeState;
 use crate::history::docker_rollback::DockerRollback;
-use crate::history::service_steps::unread;
+use crate::history::unread;
 use crate::image::registry::FactQuery;
+use crate::journal::ServiceChange;
 use crate::plan::{Rewrite, StepState};
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::reason::Fault;
@@ -57,29 +58,28 @@ impl RolledBack {
             };
             words.insert(image, Some(reversal));
         }
-        for entry in world.history(group).newest_first() {
-            let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
-            let Some(placed) = plan.image_update(&service.id) else { continue };
-            let (from, to) = (placed.image.from.image.as_str(), placed.image.to.image.as_str());
-            match entry.step_state(placed.at) {
+        for change in world.history(group).updates_of(&service.id) {
+            let ServiceChange { entry, plan, .. } = change;
+            let (from, to) = (change.image.from.image.as_str(), change.image.to.image.as_str());
+            match change.state {
                 StepState::Done => {
-                    let is_against_it = plan.goes_back() && !placed.image.undoes_rollback && !plan.takes_along(service);
+                    let is_against_it = change.is_rollback() && !plan.takes_along(service);
                     words.entry(to).or_insert(None);
                     if is_against_it {
                         words.entry(from).or_insert(Some(Reversal::Ordered));
                     }
                 }
                 StepState::RolledBack
-                    if from != to && !plan.goes_back() && !entry.slot.labels.is_refused(placed.at) =>
+                    if from != to && !plan.goes_back() && !entry.slot.labels.is_refused(change.at) =>
                 {
                     // Unasked, the steps before the one that failed went back only because of it.
                     let failed =
                         plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();
                     if entry.slot.labels.state == ChangeState::RolledBackByUser {
                         words.entry(to).or_insert(Some(Reversal::Ordered));
-                    } else if let Some(is_culprit) = entry.is_culprit(placed.at) {
+                    } else if let Some(is_culprit) = entry.is_culprit(change.at) {
                         // After a bad variable, the next file rightly has the same image.
-                        if is_culprit && !placed.step.rewrite().is_some_and(Rewrite::has_other_parts) {
+                        if is_culprit && !change.step.rewrite().is_some_and(Rewrite::has_other_parts) {
                             words.entry(to).or_insert(Some(Reversal::AfterFailure));
                         }
                     } else if failed.is_some_and(|failed| {
@@ -97,7 +97,7 @@ impl RolledBack {
         });
         let crashed = timeline.runs.iter().filter(|run| run.task.image != service.image() && run.has_crashed());
         for image in crashed.map(|run| run.task.image.as_str()).collect::<BTreeSet<_>>() {
-            if evidence(world, group, service, image).verdict == RunVerdict::FailedHere {
+            if evidence(world, service, image).verdict == RunVerdict::FailedHere {
                 words.entry(image).or_default().get_or_insert(Reversal::Replaced);
             }
         }

@@ -28,13 +28,11 @@ pub struct CapturedService {
 }
 
 impl CapturedService {
-    fn of(world: &World, group: &GroupKey, service: &Service, standing: Option<SpecStanding>) -> Option<Self> {
+    fn of(world: &World, service: &Service, standing: Option<SpecStanding>) -> Option<Self> {
         let health = world.health(&service.id)?;
         let is_loop = health.state.is_trouble() && health.crashes.as_ref().is_some_and(|crashes| crashes.count >= 2);
         let crashes = is_loop
-            && revisions(world, group, service)
-                .first()
-                .is_some_and(|present| present.verdict == RunVerdict::FailedHere);
+            && revisions(world, service).first().is_some_and(|present| present.verdict == RunVerdict::FailedHere);
         Some(Self { revision: service.revision(), workload: health.workload, standing, crashes })
     }
 }
@@ -50,7 +48,7 @@ impl Capture {
     pub fn of_crashes(world: &World, group: &GroupKey) -> Option<Self> {
         let mut services = BTreeMap::new();
         for service in world.members(group) {
-            services.insert(service.name.clone(), CapturedService::of(world, group, service, None)?);
+            services.insert(service.name.clone(), CapturedService::of(world, service, None)?);
         }
         services.values().any(|service| service.crashes).then(|| Self {
             group: group.clone(),
@@ -80,7 +78,7 @@ impl Capture {
             } else {
                 (!is_server || health.state == HealthState::Stopped).then_some(SpecStanding::Idle)
             };
-            services.insert(service.name.clone(), CapturedService::of(world, group, service, standing)?);
+            services.insert(service.name.clone(), CapturedService::of(world, service, standing)?);
         }
         Some(Self { group: group.clone(), services, is_at_rest: true })
     }

@@ -157,7 +157,7 @@ impl Contracts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::contract_check::{ContractViolation, PlatformImage, violations};
+    use crate::image::contract_check::{PlatformImage, violations};
     use crate::image::registry::{FileEntry, FileKind, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
     use crate::reference::{Digest, ImageRef};
 

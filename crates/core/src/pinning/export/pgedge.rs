@@ -198,9 +198,8 @@ fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Optio
 fn versions(source: &FixInput<'_>, members: &[DatabaseNodeImage<'_>]) -> (Option<String>, Option<String>) {
     let of = |service: &Service| {
         let kept = members.iter().find(|member| member.name == member_of(service));
-        kept.and_then(|member| member.versions.clone()).or_else(|| {
-            asked(source.group, source.doc, service, source.world).map(|asked| (asked.postgres, asked.spock))
-        })
+        kept.and_then(|member| member.versions.clone())
+            .or_else(|| asked(source.doc, service, source.world).map(|asked| (asked.postgres, asked.spock)))
     };
     let known: Option<Vec<_>> = instances(source).map(of).collect();
     let one = |pick: fn(&(String, String)) -> &String| {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::history::{evidence, last_healthy, ran_here};
 use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
-use crate::plan::{PlacedImageStep, StepState};
+use crate::plan::StepState;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::product::release_lines::ReleaseLines;
 use crate::reference::product::{DataStep, Product, Upgrade, VERSION_LABEL, earlier_majors_in};
@@ -63,7 +63,7 @@ impl OneWay {
 impl<'a> Comparison<'a> {
     /// Compares with the image that last ran healthy. The service's spec is not used for this: its image may never have started.
     pub(crate) fn with_last_healthy(case: &'a ImageCheckInput<'a>, service: &'a Service) -> Option<Self> {
-        Self::with(case, service, &last_healthy(case.world, case.group, service)?)
+        Self::with(case, service, &last_healthy(case.world, service)?)
     }
 
     /// Compares with an image; `None` if that is the very reference under check.
@@ -153,15 +153,11 @@ impl<'a> Comparison<'a> {
     fn has_run(&self) -> bool {
         let (world, group, service, image) = (self.case.world, self.case.group, self.service, &self.before.text);
         let mut remembered = world.task_log(&service.id).remembered.iter();
-        let is_of =
-            |placed: &PlacedImageStep<'_>| placed.step.effect.restarts > 0 && same(image, &placed.image.to.image);
-        let was_done = world.history(group).newest_first().any(|entry| {
-            let placed = entry.record.as_ref().and_then(|record| record.plan.image_step(&service.id)).filter(is_of);
-            placed.is_some_and(|placed| entry.step_state(placed.at) == StepState::Done)
-        });
+        let mut done = world.history(group).updates_of(&service.id).filter(|change| change.state == StepState::Done);
+        let was_done = done.any(|change| change.step.effect.restarts > 0 && same(image, &change.image.to.image));
         (same(image, service.image()) && world.state(&service.id) == HealthState::Ok)
             || was_done
-            || ran_here(world, group, service, image)
+            || ran_here(world, service, image)
             || remembered.any(|known| known.clue.is_proof() && same(image, &known.image))
             || world.timeline(service).proven_tasks().any(|task| same(image, &task.image))
     }
@@ -275,7 +271,7 @@ impl Crossing {
     fn upgrade(&self, comparison: &Comparison<'_>) -> FindingWithoutSubject {
         let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
         let Comparison { case, service, before } = comparison;
-        let known = if evidence(case.world, case.group, service, &before.text).ran_healthy() {
+        let known = if evidence(case.world, service, &before.text).ran_healthy() {
             "it last ran healthy on"
         } else if comparison.has_run() {
             "it last ran on"

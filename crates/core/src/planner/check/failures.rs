@@ -59,7 +59,7 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     }
     case.each(|service| {
         let is_known_here = |text: &String| {
-            let past = evidence(case.world, case.group, service, text);
+            let past = evidence(case.world, service, text);
             past.has_failed() || (past.is_good() && !past.in_sibling)
         };
         if is_it(service.image()) || texts.iter().any(is_known_here) {
@@ -86,7 +86,7 @@ fn texts(case: &ImageCheckInput<'_>) -> Vec<String> {
 
 /// Returns whether an image that a service does not run now failed in it before.
 fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -> bool {
-    texts.iter().any(|text| text != service.image() && failed_here(case.world, case.group, service, text))
+    texts.iter().any(|text| text != service.image() && failed_here(case.world, service, text))
 }
 
 /// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,

@@ -56,7 +56,7 @@ impl<'a> ImageCheckInput<'a> {
 
     /// Returns whether the image is proven to have run in this service; always `true` for a rollback.
     pub(crate) fn ran_in(&self, service: &Service) -> bool {
-        let ran = |text: &str| ran_here(self.world, self.group, service, text);
+        let ran = |text: &str| ran_here(self.world, service, text);
         self.by == ImageCheckReason::Back
             || ran(&self.image.text)
             || self.fact().is_some_and(|fact| ran(&self.image.pinned(&fact.digest)))

@@ -2,7 +2,8 @@
 
 use crate::diagnosis::cause::breaks_others;
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{RollbackTarget, SkippedDeploy, is_previous};
+use crate::history::RollbackTarget;
+use crate::history::skipped;
 use crate::planner::{Inputs, about};
 use crate::swarm::{Service, SpecPart, part_differences};
 use crate::text::{Control, Hint, clean, quoted};
@@ -31,7 +32,7 @@ pub(crate) fn check(
         || breaks_others(world, service);
     // The present password may be older than the deploys that failed.
     let skips_deploy =
-        |way| !is_previous(service, way) && SkippedDeploy::find(world, input.group, service, way).is_some();
+        |way: &RollbackTarget| !way.is_previous_spec(service) && skipped(&input.past(service), way).is_some();
     if !is_failed_deploy || way.is_some_and(skips_deploy) {
         old.extend(replaced(present, target));
     }

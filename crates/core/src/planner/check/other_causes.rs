@@ -85,7 +85,7 @@ pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>)
 fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
     let edit = edited(&world.edit_since(service, &step.to.image)?);
     let image = clean(&short(&step.to.image));
-    let all = revisions(world, &GroupKey::of(service), service);
+    let all = revisions(world, service);
     let earlier = offered(&all, &step.to.image);
     let came_later = earlier.is_some_and(|earlier| {
         all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
@@ -108,7 +108,7 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
 fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
     let parts = step.restored_parts()?;
     let fails = world.state(&service.id).is_trouble() && !is_rolling_out(service);
-    if !fails || revisions(world, &GroupKey::of(service), service).first()?.verdict != RunVerdict::Ran {
+    if !fails || revisions(world, service).first()?.verdict != RunVerdict::Ran {
         return None;
     }
     let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
@@ -130,13 +130,13 @@ fn risk(world: &World, service: &Service) -> String {
 
 /// Returns whether the engine has a copy of a revision without the edit that is not known to fail.
 fn can_undo(world: &World, service: &Service) -> bool {
-    let all = revisions(world, &GroupKey::of(service), service);
+    let all = revisions(world, service);
     last_good(&all).is_some_and(|good| all[0].has_other_parts(good))
 }
 
 /// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
 fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
-    let all = revisions(world, &GroupKey::of(service), service);
+    let all = revisions(world, service);
     let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
         Hint::rollback(&quoted(&service.name)) + " undoes that edit"
     } else {

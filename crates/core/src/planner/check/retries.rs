@@ -47,12 +47,9 @@ fn is_untried(input: &Inputs<'_>, proposed: &ProposedService) -> bool {
     }
     // The journal knows labels too, which may have been the fault: that of a probe, for example.
     let mut tries = Vec::new();
-    for entry in input.history.newest_first() {
-        let Some(placed) = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id)) else {
-            continue;
-        };
-        if same(&placed.image.to.image, image) && entry.step_state(placed.at) != StepState::Untouched {
-            tries.extend(placed.step.rewrite().map(|earlier| earlier.to.labelled == rewrite.to.labelled));
+    for change in input.history.updates_of(&service.id) {
+        if same(&change.image.to.image, image) && change.state != StepState::Untouched {
+            tries.extend(change.step.rewrite().map(|earlier| earlier.to.labelled == rewrite.to.labelled));
         }
     }
     if tries.is_empty() {

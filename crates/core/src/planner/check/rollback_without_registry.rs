@@ -8,7 +8,7 @@ use crate::image::registry::LookupError;
 use crate::image::registry::lookup_diagnosis::failure;
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::Service;
 use crate::text::hint::Control;
 use crate::world::World;
 
@@ -36,11 +36,11 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     }
     let lands = landings(case.world, case.group, service, &case.image.text);
     let lands = confirmed(lands, case.world, case.facts, &case.image.text);
-    let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
+    let ran = case.image.digest.is_some() && ran_here(case.world, service, &case.image.text);
     let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
     let is_gone = *why == LookupError::NotFound && !cached;
     let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
-    let may_be_cached = (ran || has_copy(case.world, case.group, service, case.image)) && !is_gone;
+    let may_be_cached = (ran || has_copy(case.world, service, case.image)) && !is_gone;
     if !is_last_hope && !may_be_cached {
         return said;
     }
@@ -54,8 +54,8 @@ fn is_previous(service: &Service, image: &ImageRef) -> bool {
 }
 
 /// Returns whether the engine has a revision with an image that is worth a try: the previous spec, or a task that likely ran.
-pub(crate) fn has_copy(world: &World, group: &GroupKey, service: &Service, image: &ImageRef) -> bool {
-    let past = evidence(world, group, service, &image.text);
+pub(crate) fn has_copy(world: &World, service: &Service, image: &ImageRef) -> bool {
+    let past = evidence(world, service, &image.text);
     if is_previous(service, image) {
         return world.is_unsettled(service) || !past.has_failed();
     }
@@ -77,7 +77,8 @@ mod tests {
     use crate::image::registry::Facts;
     use crate::planner::check::image_check_input::ImageCheckReason;
     use crate::sample;
-    use crate::swarm::{GroupKey, Task, TaskState};
+    use crate::swarm::GroupKey;
+    use crate::swarm::{Task, TaskState};
     use crate::world::{Observation, World};
 
     /// Returns the result for a rollback to an image whose tasks ended in `state` on some of the nodes `a` and `b`.

@@ -4,7 +4,7 @@
 //! operator's login gets.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::steps;
+use crate::history::unread;
 use crate::image::registry::FactQuery;
 use crate::plan::{CredentialOrigin, CredentialPolicy, Step, StepState};
 use crate::planner::check::Checked;
@@ -45,7 +45,7 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
     if input.facts.exists(&public).known() != Some(&false) || input.facts.image(&image.text).known().is_none() {
         return None;
     }
-    wants.extend(steps(input.world, input.group, service).1);
+    wants.extend(unread(input.history, input.history.unread_changes()));
     let age = match last_sent(input, service) {
         Some((_, at)) if Some(at) > failed.created => return None,
         Some((change, at)) => {
@@ -66,12 +66,9 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
 
 /// Returns the newest change whose credentials stayed in a service, and when it began.
 fn last_sent(input: &Inputs<'_>, service: &Service) -> Option<(String, Time)> {
-    input.history.newest_first().find_map(|entry| {
-        let placed = entry.record.as_ref()?.plan.image_update(&service.id)?;
-        let stayed =
-            placed.image.credentials == CredentialOrigin::Operator && entry.step_state(placed.at) == StepState::Done;
-        stayed.then_some((entry.slot.name(), entry.slot.labels.at.or(entry.slot.created)?))
-    })
+    let mut done = input.history.updates_of(&service.id).filter(|change| change.state == StepState::Done);
+    let change = done.find(|change| change.image.credentials == CredentialOrigin::Operator)?;
+    Some((change.entry.slot.name(), change.began()?))
 }
 
 /// Returns the newest task that lacked its image, unless a node has since got an image that was new to the service.

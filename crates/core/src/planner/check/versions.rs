@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::evidence;
+use crate::history::images_had;
 use crate::image::registry::{FactQuery, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
 use crate::pinning::{asked, image_of_manifest};
 use crate::pins::PinDoc;
@@ -69,7 +70,7 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     };
     let message = format!("image tag {what} version {has} does not match spec version {wanted}");
     let manifest = case.facts.versions().known();
-    let of_asked = manifest.zip(asked(case.group, doc, service, case.world));
+    let of_asked = manifest.zip(asked(doc, service, case.world));
     let of_asked = of_asked.and_then(|(manifest, asked)| manifest.postgres(&asked.postgres, &asked.spock).ok());
     let hint = match of_asked {
         Some(entry) => format!("pin {}, the manifest image", short(&entry.image)),
@@ -110,8 +111,7 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
-    let ran = evidence(case.world, case.group, service, &before.text).ran_healthy()
-        && !case.world.errs_since_deploy(&service.id);
+    let ran = evidence(case.world, service, &before.text).ran_healthy() && !case.world.errs_since_deploy(&service.id);
     let known = if ran { "which ran healthy here" } else { "which this service had" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
@@ -126,11 +126,8 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
 
 /// Returns whether a periodic service had an image before. It may have had it only between two runs, so no task proves that.
 fn was_scheduled_with(case: &ImageCheckInput<'_>, service: &Service, image: &str) -> bool {
-    let records = case.world.history(case.group).newest_first().filter_map(|entry| entry.record.as_ref());
-    let updates = records.filter_map(|record| record.plan.image_update(&service.id));
-    let mut earlier =
-        updates.map(|placed| &placed.image.from.image).chain(service.previous.iter().map(|spec| &spec.image));
-    case.world.timeline(service).workload == Workload::Periodic && earlier.any(|earlier| same(earlier, image))
+    case.world.timeline(service).workload == Workload::Periodic
+        && images_had(case.world, service)[1..].iter().any(|earlier| same(earlier, image))
 }
 
 /// Warns about another base system under a database: its C library sorts text differently, which can
@@ -174,7 +171,7 @@ fn unstable(case: &ImageCheckInput<'_>, manifest: &VersionManifest) -> Option<Fi
 /// the document, else those in the tag, else those that run.
 fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<(String, String)> {
     let tag = pg_tag(case.image);
-    let running = asked(case.group, doc, service, case.world);
+    let running = asked(doc, service, case.world);
     let postgres = doc.postgres_version.clone().or_else(|| tag.as_ref().map(|tag| tag.postgres.to_string()));
     let spock = doc.spock_version.clone().or_else(|| tag.as_ref().map(|tag| tag.spock.major().to_string()));
     Some((
@@ -233,7 +230,7 @@ fn is_mirrored(of_entry: &ImageRef, case: &ImageCheckInput<'_>) -> bool {
 fn equals(entry: &VersionEntry, case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> FindingWithoutSubject {
     let message = format!("it is the manifest image for {}; this pin keeps it fixed", entry.label());
     // Without a version in the document, the manifest is asked for the one that runs: that would drop an upgrade.
-    let followed = image_of_manifest(case.group, doc, service, case.world, case.facts);
+    let followed = image_of_manifest(doc, service, case.world, case.facts);
     let is_same = followed.is_some_and(|image| image == entry.image);
     let hint = if is_same { "set `image = \"manifest\"` to follow the manifest instead" } else { "" };
     FindingWithoutSubject::new(Severity::Info, Code::EqualsManifest, message, hint)

@@ -5,6 +5,7 @@ mod duration;
 mod members;
 mod notes;
 pub(super) mod overrides;
+mod overwrites;
 
 use std::collections::BTreeSet;
 

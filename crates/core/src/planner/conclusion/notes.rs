@@ -39,6 +39,7 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
         if !step.action.is_active() {
             continue;
         }
+        step.add_notes(super::overwrites::notes(input, draft, step));
         if let Some(RolloutDelay { each, waits, least }) = delays[at] {
             let is_rollback = !input.spreads() && step.image().is_some_and(|image| image.pace.is_some());
             step.note(Note::Delay { is_rollback, each, waits, least, whole_change: total });
@@ -177,7 +178,7 @@ fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_foll
         return step.note(Note::RestoresSpec);
     }
     let image = service.image();
-    let past = evidence(input.world, input.group, service, image);
+    let past = evidence(input.world, service, image);
     let doubt = if past.has_failed() {
         Some(TargetDoubt::Failed)
     } else if past.verdict == RunVerdict::NotKnown {

@@ -226,7 +226,7 @@ fn target_of(
     edit: &PinEdit<'_>,
 ) -> Result<PartTarget, Problem> {
     let (planned, stored) = (planned_image(draft, service), edit.layout.pin(service));
-    let manifest = image_of_manifest(input.group, &edit.after, service, input.world, input.facts);
+    let manifest = image_of_manifest(&edit.after, service, input.world, input.facts);
     let keys = pins::keys_of(input.group, service);
     // A pin that only the spec has stays when a weaker one is cleared.
     let has_own = edit.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Severity};
 use crate::history::drift::Drift;
-use crate::history::{CandidateSource, RollbackTarget, drift, steps};
+use crate::history::unread;
+use crate::history::{CandidateSource, RollbackTarget, drift};
 use crate::pinning::effective;
 use crate::plan::{DriftResolution, Scope};
 use crate::planner::goal::left_out::leave_out;
@@ -22,7 +23,7 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
             continue;
         }
         // The digest that a pin resolved to is in the record of the change that set the pin.
-        draft.wants.extend(steps(input.world, input.group, service).1);
+        draft.wants.extend(unread(input.history, input.history.unread_changes()));
         if let Some(drift) = drift::of(input.world, input.group, &input.pins, service)
             && !leave_out(input, draft, service)
             && !(how == DriftResolution::Back && super::rollback::spare_job(input, draft, scope, service))

@@ -70,7 +70,7 @@ fn service_step(world: &World, service: &Service, action: StepAction, kind: Step
 
 /// Describes the edit from a service's present fields to those of a target.
 fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> ImageStep {
-    let past = evidence(input.world, input.group, service, service.image());
+    let past = evidence(input.world, service, service.image());
     let is_job = input.world.timeline(service).workload == Workload::Job;
     let from = SpecImage::new(service.image());
     ImageStep {

@@ -94,7 +94,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     }
     let platforms = known.and_then(|fact| fact.platforms.as_deref());
     let target = keep_tasks(input, service, with_image(&service.places, &target_text, platforms));
-    let ran = ran_here(input.world, input.group, service, &target_text);
+    let ran = ran_here(input.world, service, &target_text);
     let mut is_blocked = check::blocks(&image, fact, ran);
     if is_blocked {
         let case = input.image_case(service, &image, ImageCheckReason::Pin(doc));

@@ -1,6 +1,7 @@
 //! The steps that restart services with the images that they have.
 
 use crate::finding::{Code, Severity};
+use crate::history::past_queries;
 use crate::history::ran_here;
 use crate::history::rebuilt::local_name;
 use crate::image::registry::FactQuery;
@@ -10,7 +11,6 @@ use crate::planner::goal::image::builds::build_to_keep;
 use crate::planner::goal::image::{keep, push_step, rebuilt};
 use crate::planner::goal::left_out::leave_out;
 use crate::planner::goal::pins::following_pin;
-use crate::planner::goal::rollback::unread_history;
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::ImageRef;
 use crate::swarm::{Service, ServiceMode, with_image};
@@ -75,7 +75,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let needs_registry = by == RedeployImage::Tag;
     let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&input.pins) };
     let case = input.image_case(service, &named, by);
-    let ran = same || ran_here(input.world, input.group, service, &target.image);
+    let ran = same || ran_here(input.world, service, &target.image);
     draft.want_all(input, check::local_images::queries(&case, service));
     let mut is_blocked = check::blocks(&named, fact, ran);
     match fact.failed() {
@@ -90,7 +90,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     }
     if fact.failed().is_some() && !needs_registry {
         // Without the registry's answer, the service's history says where the image is.
-        draft.wants.extend(unread_history(input, service));
+        draft.wants.extend(past_queries(input.world, input.group, service));
     }
     let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
     let mut reasons = vec![Note::Redeploys(build)];

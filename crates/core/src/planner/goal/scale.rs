@@ -471,7 +471,7 @@ mod tests {
         }]);
         let tasks = tasks.collect();
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        let target = |world: &World| match way_back(world, &Facts::default(), &group(), &world.services["web-id"]) {
+        let target = |world: &World| match way_back(world, &Facts::default(), &world.services["web-id"]) {
             TargetSearch::Found(way) => way.places.image,
             other => panic!("{other:?}"),
         };
@@ -494,7 +494,7 @@ mod tests {
             world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
             assert_eq!(target(&world), "r/web:0", "after {count}");
             assert!(
-                !crate::history::failed_here(&world, &group(), &service, "r/web:1"),
+                !crate::history::failed_here(&world, &service, "r/web:1"),
                 "a failed scale says nothing of the image"
             );
         }

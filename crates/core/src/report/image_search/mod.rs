@@ -7,8 +7,10 @@ use std::collections::BTreeSet;
 
 use matching::{ImageMatch, match_image};
 
-use crate::history::{deploy_origin, known};
+use crate::history::known;
+use crate::history::{Past, likely_client};
 use crate::image::registry::{Fact, FactQuery, Facts, is_answered};
+use crate::journal::ChangeSlot;
 use crate::reference::{Digest, ImageRef, RefError};
 use crate::swarm::{ChangeId, GroupKey};
 use crate::time::Time;
@@ -147,24 +149,31 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
             let image = service.image();
             if let Some(detail) = decide(image, false, &mut result) {
                 let is_up = world.health(&service.id).is_some_and(|health| health.running > 0);
-                let origin = deploy_origin(world, group, service);
+                let past = Past::of(world, service);
+                let arrival = past.arrival_of_image();
+                let slot = arrival.change.map(|change| &change.entry.slot);
+                let by = match slot {
+                    Some(slot) => slot.labels.by.clone(),
+                    None if arrival.images().is_some() => likely_client(service).to_owned(),
+                    None => String::new(),
+                };
                 result.found.push(ImageUse {
                     group: group.clone(),
                     service: service.name.clone(),
                     image: image.to_owned(),
                     state: if is_up { ImageUseState::Running } else { ImageUseState::NotRunning },
                     nodes: if is_up { world.hosts(service) } else { Vec::new() },
-                    since: origin.since,
-                    is_least: origin.is_least,
-                    by: origin.by,
-                    change_name: origin.change.as_ref().map(|change| world.history(group).name_of(change)),
-                    change: origin.change,
+                    since: arrival.change.and_then(|change| change.began()).or(Some(arrival.at)),
+                    is_least: arrival.or_earlier,
+                    by,
+                    change_name: slot.map(ChangeSlot::name),
+                    change: slot.map(|slot| slot.change.clone()),
                     newer: newer_build(image, facts, &mut result.wants),
                     detail,
                 });
             }
             result.similar.extend(similar_repository(subject, service.image()));
-            for earlier in known(world, group, service, now).iter().filter(|one| !one.is_now) {
+            for earlier in known(world, service, now).iter().filter(|one| !one.is_now) {
                 let image = &earlier.places.image;
                 let Some(detail) = decide(image, true, &mut result) else { continue };
                 result.found.push(ImageUse {
@@ -484,6 +493,10 @@ mod tests {
         resolve(&mut facts, "r/a:1", 2, &[]);
         let mut updated = service("b", &new);
         updated.previous = Some(places(&old));
+        let started = updated.updated;
+        let state = crate::swarm::UpdateState::Completed;
+        updated.update =
+            Some(crate::swarm::UpdateStatus { state, message: String::new(), started, completed: started });
         let present = service("c", &old);
         let mut world = World::default();
         let running =

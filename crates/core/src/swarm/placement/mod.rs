@@ -369,6 +369,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::{Availability, Port, Resources, SpecField};
+    use crate::swarm::{ResourceKind, TaskNeeds};
     // Table tests of the scheduler's rules.
 
     /// Returns a node with 2 CPUs, 4 GB and the usual plugins.

@@ -12,7 +12,7 @@ mod spec_edit;
 
 use crate::execute::watch::{Posted, converge};
 use async_trait::async_trait;
-use pinnace_core::change::{Decision, OnFailure, OpenQuestion, OperatorCommand, Question, next, taken_with};
+use pinnace_core::change::{OpenQuestion, OperatorCommand, Question, taken_with};
 use pinnace_core::journal::UpdateIntent;
 use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
 
@@ -100,17 +100,6 @@ impl ChangeRun {
         }
         converge(self, posted).await?;
         self.restore_settled_policies().await
-    }
-
-    /// Returns whether a step has failed and takes the others of its wave back, so that there is no point in waiting for them.
-    fn undoes_wave(&self, turn: Turn<'_>) -> bool {
-        turn.direction == Direction::Forward
-            && turn.step.wave.is_some()
-            && self.options.mode.on_failure == OnFailure::RollBackAll
-            && match next(&self.record.plan, &self.progress, self.options.mode) {
-                Decision::RollBack(at) => !self.record.plan.steps[at].expects.was_failing,
-                _ => false,
-            }
     }
 
     /// Stops the change before a step whose values only the process had that planned it.

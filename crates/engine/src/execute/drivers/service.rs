@@ -7,29 +7,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, TaskLine, Wait};
-use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
-use pinnace_core::journal::TemporaryPolicy;
-use pinnace_core::plan::{Direction, EditedObject, ImageStep, Replaced, SpecEdit, Step};
-use pinnace_core::reference::ImageRef;
-use pinnace_core::rollout::{
-    AssignedNode, EditedFieldsState, ImageLookups, ReplicaChange, ServiceObservation, Verdict, cause, meddled,
-};
+use pinnace_core::plan::{Direction, ImageStep, Replaced};
+use pinnace_core::rollout::{AssignedNode, EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, meddled};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::reason::Reason;
-use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, UntouchedHash, nodes_by_id};
+use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, nodes_by_id};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::limits::SLACK;
 use pinnace_core::timeline::{Setting, Surplus};
 
 use crate::cluster::Cluster;
-use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
+use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object::Preparation;
-use crate::execute::edited_object::RETRY;
 use crate::execute::edited_object::Revision;
-use crate::execute::edited_object::TRIES;
 use crate::execute::edited_object::patiently;
 use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Told, Turn};

@@ -579,7 +579,7 @@ fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'
     let steps = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
     let failed = steps.filter(|unit| {
         let service = world.services.get(unit.id);
-        service.is_some_and(|service| failed_here(world, &screen.group, service, &unit.from.image))
+        service.is_some_and(|service| failed_here(world, service, &unit.from.image))
     });
     failed.map(|unit| image_at(&unit.from.image)).collect()
 }

@@ -9,7 +9,6 @@ use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_apart}
 use pinnace_core::pinning::short_forms::{self, Completed, UnlistedWord, images_of};
 use pinnace_core::pins::{MANIFEST, PinDoc};
 use pinnace_core::reference::{Digest, ImageRef, without_digest};
-use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 
 use super::tags::{CoveredServices, TagList};
@@ -111,7 +110,7 @@ impl Choices {
     fn revisions(&mut self, model: &Model, cluster: &ClusterState, service: &ServiceId) -> Vec<RollbackCandidate> {
         let ClusterState { world, facts, .. } = cluster;
         let Some(service) = world.services.get(service) else { return Vec::new() };
-        let mut all = newest_first(revision_list(world, &GroupKey::of(service), service, facts, model.now));
+        let mut all = newest_first(revision_list(world, service, facts, model.now));
         all.retain(|revision| revision.source != CandidateSource::Registry);
         self.builds = builds_apart(all.iter().map(|revision| revision.places.image.as_str()), facts);
         all

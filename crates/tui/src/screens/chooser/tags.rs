@@ -12,7 +12,6 @@ use pinnace_core::image::registry::tags::{
 };
 use pinnace_core::image::registry::{Build, FactQuery, Facts, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, covers};
-use pinnace_core::plan::Step;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::reference::commit::digits_apart;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
@@ -76,7 +75,7 @@ impl<'a> CoveredServices<'a> {
         let services: Vec<&Service> = cluster.world.members(group).filter(mine).collect();
         let mut counts: BTreeMap<String, (bool, usize)> = BTreeMap::new();
         for service in &services {
-            let good = !failed_here(&cluster.world, group, service, service.image());
+            let good = !failed_here(&cluster.world, service, service.image());
             // The id of a local build is in no repository, but its tag is.
             let image =
                 local_name(service, &cluster.world).map_or_else(|| service.image().to_owned(), |name| name.text);
@@ -94,18 +93,9 @@ impl<'a> CoveredServices<'a> {
         let world = &cluster.world;
         let (mut ran, mut failed) = (BTreeSet::new(), BTreeSet::new());
         for service in &self.services {
-            let records = world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-            let steps = records
-                .flat_map(|record| &record.plan.steps)
-                .filter_map(Step::service)
-                .filter(|of| *of.id == service.id);
-            let mut texts: BTreeSet<&str> = world.tasks(&service.id).iter().map(|task| task.image.as_str()).collect();
-            texts.extend(steps.flat_map(|step| [step.from.image.as_str(), step.to.image.as_str()]));
-            texts.extend(service.previous.iter().map(|places| places.image.as_str()));
-            texts.insert(service.image());
-            for text in texts {
+            for text in history::images_had(world, service) {
                 let Ok(image) = ImageRef::parse(text) else { continue };
-                let past = evidence(world, self.group, service, text);
+                let past = evidence(world, service, text);
                 // The fault may be in another part of the spec, but the row must not look healthy.
                 let fails_now = text == service.image() && world.state(&service.id).is_trouble();
                 if past.has_failed() || fails_now {

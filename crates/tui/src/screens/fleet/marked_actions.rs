@@ -103,8 +103,8 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
     }
     let one = &model.clusters[cluster];
     let groups = marks::by_group(model, fleet).into_iter().filter(|((of, _), _)| *of == cluster);
-    let searches = groups.flat_map(|((_, group), services)| {
-        services.into_values().map(move |service| way_before_last_deploy(&one.world, &one.facts, &group, service))
+    let searches = groups.flat_map(|(_, services)| {
+        services.into_values().map(move |service| way_before_last_deploy(&one.world, &one.facts, service))
     });
     searches
         .filter_map(|search| if let TargetSearch::Needs(wants) = search { Some(wants) } else { None })
@@ -116,10 +116,10 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
 /// others are left out.
 fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let (mut unknown, mut rolled_back, mut left_out) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for ((cluster, group), services) in marks::by_group(model, fleet) {
+    for ((cluster, _), services) in marks::by_group(model, fleet) {
         let one = &model.clusters[cluster];
         for service in services.into_values() {
-            match way_before_last_deploy(&one.world, &one.facts, &group, service) {
+            match way_before_last_deploy(&one.world, &one.facts, service) {
                 TargetSearch::Found(_) | TargetSearch::Needs(_) => continue,
                 TargetSearch::NoneKnown => unknown.push(clean(&service.name)),
                 TargetSearch::AlreadyRolledBack(_) => rolled_back.push(clean(&service.name)),

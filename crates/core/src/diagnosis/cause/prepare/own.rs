@@ -6,13 +6,13 @@ use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
 use crate::diagnosis::cause::suspect::Link;
 use crate::diagnosis::cause::trouble::{Trouble, was_failing};
+use crate::history::Past;
 use crate::history::ran_here;
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{GroupKey, HealthState, TaskState, UpdateState};
+use crate::swarm::{HealthState, TaskState, UpdateState};
 use crate::time::Time;
 use crate::timeline::RunState;
 use crate::timeline::limits::{USUAL_START, time_to_outlive};
-use crate::world::ServiceEventKind;
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -68,9 +68,9 @@ pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<
 
 /// `memory` is what links the failures to a lack of memory.
 pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Option<Link>) -> Option<DeployFacts<'a>> {
-    let written = trouble.deploy.as_ref().map(|write| write.at).or(trouble.service.created)?;
+    let written = trouble.deploy.as_ref().map(|deploy| deploy.at).or(trouble.service.created)?;
     Some(DeployFacts {
-        write: trouble.deploy.clone(),
+        deploy: trouble.deploy.clone(),
         fate: fate(trouble),
         start: start(trouble, written),
         began: trouble.began,
@@ -88,17 +88,15 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Opt
 /// Returns when a service got the image that its last edit kept, unless a task has lasted with it or Docker completed its rollout.
 fn unproven_image(trouble: &Trouble<'_>) -> Option<Time> {
     let Trouble { world, service, .. } = *trouble;
-    let edit = trouble.deploy.as_ref().filter(|write| write.images.is_none())?;
-    let (_, deployed) = world.replaced_images(&service.id).last()?;
-    let mut between = world
-        .remembered_events()
-        .iter()
-        .filter(|event| event.service == service.id && (deployed..edit.at).contains(&event.at));
-    let was_completed = between.any(|event| event.kind == ServiceEventKind::Rollout(UpdateState::Completed));
+    let edit = trouble.deploy.as_ref().filter(|deploy| deploy.images().is_none())?;
+    let past = Past::of(world, service);
+    let deployed = past.deploys.iter().find(|deploy| deploy.images().is_some()).filter(|deploy| !deploy.or_earlier)?.at;
+    let mut between = past.deploys.iter().filter(|deploy| (deployed..edit.at).contains(&deploy.at));
+    let was_completed = between.any(|deploy| deploy.rollout == Some(&UpdateState::Completed));
     if was_completed && trouble.fails_within_monitor() {
         return None;
     }
-    (!ran_here(world, &GroupKey::of(service), service, service.image())).then_some(deployed)
+    (!ran_here(world, service, service.image())).then_some(deployed)
 }
 
 fn fate(trouble: &Trouble<'_>) -> Fate {
@@ -143,7 +141,7 @@ fn start(trouble: &Trouble<'_>, written: Time) -> Start {
 
 fn pointer(trouble: &Trouble<'_>) -> Pointer {
     let Some(words) = trouble.last_words() else { return Pointer::Nothing };
-    let mut edited = trouble.deploy.iter().flat_map(|write| &write.edits).flat_map(|edit| &edit.names);
+    let mut edited = trouble.deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
     if edited.any(|name| words.variables.contains(name)) {
         Pointer::Edit
     } else if matches!(&words.addresses[..], [(_, host)] if host.contains('.')) {

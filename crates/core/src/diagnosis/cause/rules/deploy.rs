@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Beginning;
 use super::limits::{EDIT_FOLLOWS, FIRST_FAILURE, FRESH_DEPLOY, SLOW_CRASH};
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
-use crate::history::Write;
+use crate::history::Deploy;
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
 use crate::timeline::limits::{LONGEST_PULL, SETTLED};
@@ -52,7 +52,7 @@ pub(in crate::diagnosis::cause) enum Pointer {
 #[derive(Clone, Default)]
 pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     /// `None` if the service has had no deploy since it was created.
-    pub write: Option<Write<'a>>,
+    pub deploy: Option<Deploy<'a>>,
     pub fate: Fate,
     pub start: Start,
     pub began: Beginning,
@@ -73,7 +73,7 @@ pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
 
 impl<'a> DeployFacts<'a> {
     pub fn suspect(&self) -> Option<Suspect<'a>> {
-        match &self.write {
+        match &self.deploy {
             None if self.has_survivors || !self.failed_from_first_task() => None,
             None => Some(Suspect {
                 objection: (self.points_to == Pointer::OutsideHost).then_some(Objection::OtherHost),
@@ -81,10 +81,10 @@ impl<'a> DeployFacts<'a> {
             }),
             Some(_) if self.fate == Fate::ReplacedWhenWell => None,
             Some(_) if self.fate == Fate::Replaced => Some(Suspect::new(Cause::EarlierRevision, Link::EndedWithIt)),
-            Some(write) => Some(Suspect {
-                cause: Cause::Deploy(write.clone()),
-                link: self.link(write),
-                objection: self.objection(write),
+            Some(deploy) => Some(Suspect {
+                cause: Cause::Deploy(deploy.clone()),
+                link: self.link(deploy),
+                objection: self.objection(deploy),
             }),
         }
     }
@@ -103,10 +103,11 @@ impl<'a> DeployFacts<'a> {
         matches!(self.fate, Fate::TakenBack | Fate::PausedByFailure) || self.failed_from_first_task()
     }
 
-    fn link(&self, write: &Write<'_>) -> Option<Link> {
+    fn link(&self, deploy: &Deploy<'_>) -> Option<Link> {
         // A leak takes its time in each task, while too much data ends them at once.
-        let leaks =
-            self.memory.is_some() && write.images.is_some() && self.crash_times.iter().any(|time| *time >= SLOW_CRASH);
+        let leaks = self.memory.is_some()
+            && deploy.images().is_some()
+            && self.crash_times.iter().any(|time| *time >= SLOW_CRASH);
         if self.failed_from_start() {
             return Some(match self.points_to {
                 _ if leaks => Link::ExplainsEngineError,
@@ -115,7 +116,7 @@ impl<'a> DeployFacts<'a> {
             });
         }
 
-        if self.began.at.since(write.at) > FRESH_DEPLOY {
+        if self.began.at.since(deploy.at) > FRESH_DEPLOY {
             return None;
         }
         let is_lack_told = self.memory == Some(Link::Proven) || self.topic == Topic::Memory;
@@ -126,8 +127,8 @@ impl<'a> DeployFacts<'a> {
         }
     }
 
-    fn objection(&self, write: &Write<'_>) -> Option<Objection> {
-        if self.failed_before || !self.began.may_follow(write.at) {
+    fn objection(&self, deploy: &Deploy<'_>) -> Option<Objection> {
+        if self.failed_before || !self.began.may_follow(deploy.at) {
             return Some(Objection::TroubleIsOlder);
         }
         if self.start == Start::NoFailure && self.quiet_time < FIRST_FAILURE {
@@ -142,12 +143,12 @@ impl<'a> DeployFacts<'a> {
             }
         }
         let edits_new_image =
-            write.images.is_none() && self.unproven_image.is_some_and(|at| write.at.since(at) <= EDIT_FOLLOWS);
+            deploy.images().is_none() && self.unproven_image.is_some_and(|at| deploy.at.since(at) <= EDIT_FOLLOWS);
         match self.points_to {
             Pointer::Edit => None,
             _ if self.has_survivors => Some(Objection::WorksForOthers),
             Pointer::OutsideHost => Some(Objection::OtherHost),
-            Pointer::Route if write.edits.is_empty() => Some(Objection::OtherHost),
+            Pointer::Route if deploy.edits.is_empty() => Some(Objection::OtherHost),
             Pointer::Route | Pointer::Nothing => edits_new_image.then_some(Objection::UnprovenImage),
         }
     }
@@ -160,8 +161,8 @@ mod tests {
     const LATER: Duration = Duration::from_secs(600);
 
     fn at_once() -> DeployFacts<'static> {
-        let write = Write { at: Time(0), images: Some(("app:1", "app:2")), edits: Vec::new() };
-        DeployFacts { write: Some(write), start: Start::Up, ..DeployFacts::default() }
+        let deploy = Deploy::between("app:1", "app:2");
+        DeployFacts { deploy: Some(deploy), start: Start::Up, ..DeployFacts::default() }
     }
 
     fn later(is_forgotten: bool) -> DeployFacts<'static> {
@@ -172,15 +173,11 @@ mod tests {
     #[test]
     fn a_deploy_is_linked_by_its_first_task_or_by_the_error() {
         let first = Some(Link::FailedFromFirstTask);
-        let edit = DeployFacts {
-            write: Some(Write { at: Time(0), images: None, edits: Vec::new() }),
-            unproven_image: Some(Time(-60_000)),
-            ..at_once()
-        };
+        let edit = DeployFacts { deploy: Some(Deploy::default()), unproven_image: Some(Time(-60_000)), ..at_once() };
         let defect = DeployFacts { topic: Topic::Defect, ..later(true) };
         for (row, (facts, link, objection)) in [
             (at_once(), first, None),
-            (DeployFacts { write: None, ..at_once() }, first, None),
+            (DeployFacts { deploy: None, ..at_once() }, first, None),
             (DeployFacts { fate: Fate::PausedByFailure, ..later(true) }, first, None),
             (DeployFacts { fate: Fate::Replaced, ..at_once() }, Some(Link::EndedWithIt), None),
             (edit.clone(), first, Some(Objection::UnprovenImage)),

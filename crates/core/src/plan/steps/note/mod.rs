@@ -17,7 +17,7 @@ use crate::text::clean;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Rank {
-    /// It can cost availability, a run, or the way back. No view leaves it out.
+    /// It can cost availability, a run, a fix, or the way back. No view leaves it out.
     Risk,
     /// An effect that most steps do not have.
     Info,
@@ -148,6 +148,15 @@ pub(crate) enum Note {
     LeavesNetwork(String, Vec<String>),
     /// With the variable that has it.
     InitialPassword(String),
+
+    // What it overwrites.
+    ReplacesPin {
+        image: String,
+        change: String,
+        by: String,
+    },
+    /// With the name of the revision.
+    OverwritesLastCopy(String),
 
     // What happens if it fails.
     NoHealthCheck {
@@ -344,6 +353,8 @@ pub(crate) struct EndedSlots {
 }
 
 impl Note {
+    /// No arm is a catch-all, so that a new note cannot be hidden by default.
+    #[expect(clippy::too_many_lines, reason = "a table")]
     fn rank(&self) -> Rank {
         match self {
             Self::Outage
@@ -357,6 +368,8 @@ impl Note {
             | Self::RollsBackTo { reruns_job: true, .. }
             | Self::RollsBackTo { doubt: Some(TargetDoubt::Failed), .. }
             | Self::OneWayUpdate { .. }
+            | Self::ReplacesPin { .. }
+            | Self::OverwritesLastCopy(_)
             | Self::JobStays
             | Self::AlreadyFailing
             | Self::SiteFails(_)
@@ -431,7 +444,32 @@ impl Note {
             | Self::Scales { .. }
             | Self::Starts(_) => Rank::Reason,
 
-            _ => Rank::Detail,
+            Self::Restarts { .. }
+            | Self::StartsFromNone(..)
+            | Self::Rolling
+            | Self::StartFirst
+            | Self::TaskDowntime { .. }
+            | Self::StartsAfterPull { .. }
+            | Self::Delay { .. }
+            | Self::Pace { .. }
+            | Self::Credentials { .. }
+            | Self::FailurePolicy(..)
+            | Self::RollbackFailure { .. }
+            | Self::RollbackPolicy
+            | Self::RestoresSpec
+            | Self::RollsBackTo { .. }
+            | Self::NoWayBack(..)
+            | Self::CreatedStays
+            | Self::LoginOverwritesPrevious
+            | Self::AddsTasks { .. }
+            | Self::Room(..)
+            | Self::EndsTasks { .. }
+            | Self::NoTaskRuns
+            | Self::RemovesLogs(..)
+            | Self::StopGrace { .. }
+            | Self::ReturnsToReplicas(..)
+            | Self::StopsBeforeReplacement
+            | Self::RestartDelay => Rank::Detail,
         }
     }
 }

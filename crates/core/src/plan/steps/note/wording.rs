@@ -132,6 +132,8 @@ impl Note {
             Self::NoWayBack(NoWayBack::Data) => "cannot be undone: once a new task has started, pinnace keeps the new image, even if it fails".into(),
             Self::NoWayBack(NoWayBack::TagMoved) => "if it fails, it keeps the digest: its tag alone would start another build".into(),
             Self::OneWayUpdate { product, older, newer } => format!("no rollback to {product} {older} once {newer} has started"),
+            Self::ReplacesPin { image, change, by } => format!("replaces the pin to {}, which {by} set in {change}", short(image)),
+            Self::OverwritesLastCopy(name) => format!("overwrites Docker's previous spec, so a rollback may no longer find {name}"),
             Self::JobStays => "a job is never rolled back, even if it fails".into(),
             Self::AlreadyFailing => "it is already failing; if it still does afterwards, nothing is rolled back".into(),
             Self::KeptAfterOthersFail { is_whole_spec: true } => "once it runs, it keeps the new spec, even if another service fails".into(),

@@ -66,16 +66,13 @@ pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &Prop
         }
     }
     // The tasks of a job that was removed are gone, and its database may be too.
-    for entry in input.history.newest_first() {
-        let Some(placed) = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id)) else {
-            continue;
-        };
-        let Some(rewrite) = placed.step.rewrite() else { continue };
+    for change in input.history.updates_of(&service.id) {
+        let Some(rewrite) = change.step.rewrite() else { continue };
         if rewrite.origin_worked == Some(true) {
-            runs.push((None, is_proposed(&placed.image.from.image, &rewrite.from.revision.template)));
+            runs.push((None, is_proposed(&change.image.from.image, &rewrite.from.revision.template)));
         }
-        if entry.step_state(placed.at) == StepState::Done {
-            runs.push((entry.slot.created, is_proposed(&placed.image.to.image, &rewrite.to.revision.template)));
+        if change.state == StepState::Done {
+            runs.push((change.entry.slot.created, is_proposed(&change.image.to.image, &rewrite.to.revision.template)));
         }
     }
     let newest = |wanted: bool| runs.iter().filter(|(_, is_proposed)| *is_proposed == wanted).map(|(at, _)| *at).max();

@@ -171,7 +171,7 @@ fn push_rewrite(
 ) {
     let (world, after) = (input.world, &proposed.after);
     draft.want_history(input, service);
-    let origin_worked = match revisions(world, input.group, service).first() {
+    let origin_worked = match revisions(world, service).first() {
         Some(present) if present.verdict == RunVerdict::Ran => present.is_proven.then_some(true),
         Some(present) if is_failing(world, service, present) => Some(false),
         _ => None,

@@ -96,7 +96,7 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     let releases = input.world.releases(input.group);
     let present = releases.present(&service.name).map_or(&[][..], |spec| &spec.content.template.parts);
     let now = input.world.services.get(&service.id);
-    let revisions = now.map(|now| history::revisions(input.world, input.group, now)).unwrap_or_default();
+    let revisions = now.map(|now| history::revisions(input.world, now)).unwrap_or_default();
     let way =
         revisions.iter().find(|revision| revision.source == CandidateSource::Release(number)).map(RollbackTarget::from);
     let target = &proposed.content.template.parts;
@@ -129,7 +129,7 @@ pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: 
 pub(super) fn undoes_rollback(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
     let Inputs { world, group, .. } = *input;
     let image = proposed.after.image();
-    (image != service.image() && history::undoes_rollback(world, group, service, image))
+    (image != service.image() && history::undoes_rollback(world, service, image))
         || returned::brought_back(world, group, service, image, &proposed.content).is_some()
 }
 

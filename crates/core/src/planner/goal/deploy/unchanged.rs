@@ -51,7 +51,7 @@ pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Se
 
 fn never_worked(input: &Inputs<'_>, service: &Service, deployed: Option<StepState>) -> bool {
     let world = input.world;
-    let verdict = revisions(world, input.group, service).first().map(|present| present.verdict);
+    let verdict = revisions(world, service).first().map(|present| present.verdict);
     if verdict == Some(RunVerdict::Ran)
         || world.timeline(service).runs.iter().any(|run| run.is_current && run.has_lasted)
     {
@@ -73,11 +73,13 @@ pub(super) fn is_on_trial(input: &Inputs<'_>, service: &Service) -> bool {
 
 /// Returns whether the last deploy that looked at a client left it in trouble, and it has been ever since.
 fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
-    let last = input.history.newest_first().find_map(|entry| {
-        let mut steps = entry.record.as_ref()?.plan.active().filter(|(_, step)| step.name == service.name);
-        let (at, step) = steps.next()?;
-        Some((entry, step.watches_client() && entry.step_state(at) != StepState::Done))
-    });
+    let mut steps = input.history.steps();
+    let Some(last) = steps.find(|journaled| journaled.step.action.is_active() && journaled.step.name == service.name)
+    else {
+        return false;
+    };
     let began = input.world.health(&service.id).and_then(|health| health.since.filter(|_| !health.since_is_least));
-    last.is_some_and(|(entry, is_open)| is_open && began <= entry.slot.written.map(|end| end.after(USUAL_START)))
+    last.step.watches_client()
+        && last.state != StepState::Done
+        && began <= last.entry.slot.written.map(|end| end.after(USUAL_START))
 }

@@ -103,7 +103,7 @@ pub(crate) fn dead_end_findings(
             }
             DeadEndCause::NoneKnown | DeadEndCause::Victim => world
                 .service_named(&names)
-                .filter(|service| is_mended_by_docker(world, input.group, service))
+                .filter(|service| is_mended_by_docker(&input.past(service)))
                 .and_then(|service| Some(DockerRollback::of(world, input.group, service)?.describe())),
         };
         if let Some(why) = needless {
@@ -162,7 +162,7 @@ fn down(input: &Inputs<'_>, names: &[String]) -> Vec<String> {
 /// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
 fn failed_revisions_differ(input: &Inputs<'_>, name: &str) -> Option<bool> {
     let service = input.world.service_named(name)?;
-    let all = revisions(input.world, input.group, service);
+    let all = revisions(input.world, service);
     if service.previous.is_none() || all.iter().any(|revision| revision.verdict != RunVerdict::FailedHere) {
         return None;
     }

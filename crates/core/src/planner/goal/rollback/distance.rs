@@ -1,12 +1,13 @@
 //! How far back a target lies: its age, and the deploys and releases that a rollback to it passes over.
 
 use crate::finding::{Code, Severity};
-use crate::history::{CandidateSource, RollbackTarget, SkippedDeploy, is_previous};
+use crate::history::{CandidateSource, RollbackTarget};
+use crate::history::{revision_of, skipped};
 use crate::image::registry::FactQuery;
 use crate::plan::Note;
 use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
-use crate::reference::{apart, same};
+use crate::reference::{apart, is_named};
 use crate::swarm::Service;
 use crate::text::{Control, Hint, clean, quoted};
 use crate::time::age;
@@ -29,7 +30,7 @@ fn age_note(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Opti
 /// Checks a target that the operator did not choose.
 pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let Inputs { world, group, .. } = *input;
-    if is_previous(service, way) {
+    if way.is_previous_spec(service) {
         return;
     }
     let releases = world.releases(group);
@@ -45,24 +46,21 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         draft.wants.insert(FactQuery::EngineEvents);
         return;
     }
-    let name = |image: &str| clean(&apart(image, &way.places.image).0);
+    let past = input.past(service);
+    let Some(deploy) = skipped(&past, way) else { return };
+    let has_target_image = is_named(deploy.image, &way.places.image);
+    let name = clean(&apart(deploy.image, &way.places.image).0);
     let choose = |how: String| "if it did, choose it with " + Control::Candidates.or(how);
-    let (what, hint) = match SkippedDeploy::find(world, group, service, way) {
-        None => return,
-        Some(SkippedDeploy::Previous(previous)) if same(&previous.places.image, &way.places.image) => {
+    let (what, hint) = match revision_of(&past, deploy).filter(|_| deploy.is_previous_spec()) {
+        Some(previous) if has_target_image => {
             ("the previous spec".to_owned(), choose(format!("--to {}", previous.id())))
         }
-        Some(SkippedDeploy::Previous(previous)) => {
-            (name(&previous.places.image), choose(format!("--to {}", previous.id())))
-        }
-
-        Some(SkippedDeploy::Image(image)) => {
-            (name(&image), choose(format!("pinnace rollback {} --to {}", quoted(&service.name), quoted(&image))))
-        }
-        Some(SkippedDeploy::Edit(at)) => (
-            format!("an update from {} ago", age(input.now.since(at))),
+        Some(previous) => (name, choose(format!("--to {}", previous.id()))),
+        None if has_target_image || is_named(deploy.image, service.image()) => (
+            format!("an update from {} ago", age(input.now.since(deploy.at))),
             Hint::from("no copy of it is left: if you need it, deploy that stack file again"),
         ),
+        None => (name, choose(format!("pinnace rollback {} --to {}", quoted(&service.name), quoted(deploy.image)))),
     };
     let message = format!("this goes back past {what}, which may have worked");
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));

@@ -4,9 +4,7 @@ use super::Targets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use crate::diagnosis::cause::may_undo_last_deploy;
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{
-    RollbackTarget, TargetSearch, before_last_edit, describe_edits, has_gone_back, widen_to_last_deploy,
-};
+use crate::history::{RollbackTarget, TargetSearch, before_last_edit, describe_edits, widen_to_last_deploy};
 use crate::plan::Step;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{Service, SpecDifference, is_bookkeeping};
@@ -17,7 +15,7 @@ pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Target
     for (service, way) in ways.iter_mut().filter(|(service, _)| may_undo_last_deploy(input.world, service)) {
         draft.want_history(input, service);
         let search = TargetSearch::Found(Box::new(way.clone()));
-        if let TargetSearch::Found(whole) = widen_to_last_deploy(input.world, input.group, service, search) {
+        if let TargetSearch::Found(whole) = widen_to_last_deploy(&input.past(service), search) {
             *way = *whole;
         }
     }
@@ -29,7 +27,7 @@ pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service)
         return None;
     }
     draft.want_history(input, service);
-    let before = before_last_edit(input.world, input.group, service)?;
+    let before = before_last_edit(&input.past(service))?;
     Some((service.clone(), RollbackTarget::from(&before)))
 }
 
@@ -55,7 +53,7 @@ pub(super) fn unasked(service: &Service) -> Finding {
 
 /// Names the ports and labels that were edited after the image that a step replaces, and stay.
 pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Option<Finding> {
-    before_last_edit(input.world, input.group, service)?;
+    before_last_edit(&input.past(service))?;
     let specs = service.compared.as_ref()?;
     let mut left = Vec::new();
     for edit in &service.previous_differs {
@@ -89,7 +87,7 @@ pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hin
         || service.has_scheduler()
         || service.has_new_revision()
         || service.is_relabelled()
-        || has_gone_back(input.world, input.group, service)
+        || input.past(service).has_gone_back()
     {
         return None;
     }

@@ -10,15 +10,13 @@ mod pins;
 mod root_causes;
 mod targets;
 
-use std::collections::BTreeSet;
-
 use crate::diagnosis::cause::is_innocent;
 use crate::diagnosis::running_logs;
 use crate::finding::{Code, Finding, Severity};
+use crate::history::past_queries;
 use crate::history::{
     CandidateSource, DockerRollback, RollbackTarget, before_last_edit, claimed_by, describe_edits, evidence,
-    has_forgotten_rollout, has_gone_back, has_own_trouble, is_known_beside_journal, is_previous, queries,
-    undoes_rollback,
+    has_forgotten_rollout, has_own_trouble, is_known_beside_journal, undoes_rollback,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{Note, RollbackChoice, Scope, Step, StepAction, StepParts};
@@ -90,7 +88,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         }
     }
     for service in input.members_in(scope).filter(|service| service.has_scheduler()) {
-        draft.wants.extend(unread_history(input, service));
+        draft.wants.extend(past_queries(input.world, input.group, service));
     }
     // If a service logs errors, the logs of the revisions before it show which of them worked.
     let deployed = running_logs::lately_deployed(input.world, input.members_in(scope));
@@ -110,11 +108,11 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
             continue;
         }
         if to.is_none() && way.places.image != service.image() {
-            draft.wants.extend(way.digest_queries(input.world, input.facts, input.group, service));
+            draft.wants.extend(way.digest_queries(input.world, input.facts, service));
         }
         if to.is_none() {
             distance::check(input, draft, service, way);
-            check_cause(input, draft, scope, service, service.has_new_revision() && !is_previous(service, way));
+            check_cause(input, draft, scope, service, service.has_new_revision() && !way.is_previous_spec(service));
         }
         if periodic::is_idle(input, service) {
             periodic::roll_back(input, draft, service, way);
@@ -183,7 +181,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     let mut offer = None;
     let mut restores = false;
     for service in offered {
-        if has_gone_back(world, input.group, service) && !has_own_trouble(world, service) {
+        if input.past(service).has_gone_back() && !has_own_trouble(world, service) {
             continue;
         }
         draft.want_history(input, service);
@@ -200,7 +198,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             restores |= chosen.parts.restore.is_some();
             let reasons = stays(&chosen.parts).into_iter().collect();
             push_step(input, draft, service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
-            if let Some(before) = before_last_edit(world, input.group, service) {
+            if let Some(before) = before_last_edit(&input.past(service)) {
                 distance::tell_age(input, draft, service, &(&before).into());
             }
         }
@@ -246,7 +244,7 @@ fn join_failing(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let chosen = choose_parts(input, draft, service, way);
     let mut places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
-    let past = evidence(input.world, input.group, service, &places.image);
+    let past = evidence(input.world, service, &places.image);
     let mut reasons = vec![Note::RollbackTarget(way.describe(&past, input.history))];
     let Ok(image) = ImageRef::parse(&places.image) else {
         return keep(input, draft, service, StepAction::Blocked, reasons);
@@ -298,7 +296,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     distance::tell_age(input, draft, service, way);
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
-        let undoes_image = !keeps_image && undoes_rollback(input.world, input.group, service, &places.image);
+        let undoes_image = !keeps_image && undoes_rollback(input.world, service, &places.image);
         // The change that is named was a rollback if it restored a revision.
         let of_change = way.undoes.as_ref().and_then(|change| input.plan_of(change));
         let undone = of_change.and_then(|plan| plan.image_update(&service.id)).map(|placed| placed.image);
@@ -309,7 +307,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
 
 fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget, image: &ImageRef) {
     let Inputs { world, facts, .. } = *input;
-    let (fact, past) = (facts.image(&image.text), evidence(world, input.group, service, &image.text));
+    let (fact, past) = (facts.image(&image.text), evidence(world, service, &image.text));
     draft.want(input, FactQuery::Image(image.text.clone()));
     if image.digest.is_none()
         && let Some(fact) = fact.known()
@@ -325,8 +323,8 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     let unknown = past.verdict == RunVerdict::NotKnown && !has_run && !has_nothing_to_lose(input, service, way);
     // In another instance it runs on other data: the checks apply as for a new image.
     let is_unproven = way.source == CandidateSource::Registry || unknown || past.in_sibling;
-    let is_new = is_unproven
-        && !(fact.failed().is_some() && check::rollback_without_registry::has_copy(world, input.group, service, image));
+    let is_new =
+        is_unproven && !(fact.failed().is_some() && check::rollback_without_registry::has_copy(world, service, image));
     let by = if is_new { ImageCheckReason::Pin(&input.pins) } else { ImageCheckReason::Back };
     let case = input.image_case(service, image, by);
     let mut found = check::beside_signature(&case);
@@ -357,7 +355,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     draft.findings.extend(found);
     if fact.failed().is_some() {
         // Without the registry's answer, the service's history decides whether a rollback to this image is allowed.
-        draft.wants.extend(unread_history(input, service));
+        draft.wants.extend(past_queries(input.world, input.group, service));
     }
 }
 
@@ -394,14 +392,6 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
 
 pub(crate) fn in_scope(input: &Inputs<'_>, scope: &Scope) -> Vec<Service> {
     input.members_in(scope).cloned().collect()
-}
-
-/// Returns the look-ups that are still needed to know how an image fared in a service; tag lists are
-/// not among them.
-pub(crate) fn unread_history(input: &Inputs<'_>, service: &Service) -> BTreeSet<FactQuery> {
-    let mut wants = queries(input.world, input.group, service, input.facts);
-    wants.retain(|want| !matches!(want, FactQuery::Tags(_)));
-    wants
 }
 
 /// Warns if only the journal knows that a service had an image, and if the image is of another repository than the

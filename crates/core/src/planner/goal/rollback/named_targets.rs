@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::{Targets, in_scope, unread_history};
+use super::{Targets, in_scope};
 use crate::finding::{Code, Finding, Severity};
+use crate::history::past_queries;
 use crate::history::{
     CandidateSource, RollbackCandidate, RollbackTarget, before_rewrite, earlier, has_own_trouble, queries, revisions,
-    steps,
 };
+use crate::history::{fields_before, unread};
 use crate::image::registry::typed_tag::TypedTag;
 use crate::image::registry::{Build, FactQuery, builds_apart};
 use crate::plan::{ImageStep, Restore, Scope, StepState};
@@ -26,8 +27,8 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
     let mut ways = Targets::new();
     let mut is_present = false;
     for service in in_scope(input, scope) {
-        draft.wants.extend(unread_history(input, &service));
-        let all = revisions(input.world, input.group, &service);
+        draft.wants.extend(past_queries(input.world, input.group, &service));
+        let all = revisions(input.world, &service);
         match all.iter().position(|revision| revision.id() == id) {
             Some(0) => is_present = true,
             Some(at) => ways.push((service, RollbackTarget::from(&all[at]))),
@@ -56,8 +57,8 @@ fn replaced_revision(
     step: &ImageStep,
     restore: &Restore,
 ) -> Option<RollbackTarget> {
-    draft.wants.extend(unread_history(input, service));
-    let all = revisions(input.world, input.group, service);
+    draft.wants.extend(past_queries(input.world, input.group, service));
+    let all = revisions(input.world, service);
     let at = all.iter().position(|revision| revision.is(&step.from.image, &restore.from.copy));
     if at.is_none() && draft.wants.is_empty() {
         let message = "the engine's copy of the revision before that change is gone";
@@ -82,28 +83,23 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     let mut ways = Vec::new();
     undo_beside_specs(input, draft, scope, entry);
     for service in in_scope(input, scope) {
-        let (steps, wants) = steps(input.world, input.group, &service);
-        draft.wants.extend(wants);
-        let step = steps.into_iter().find(|step| step.entry.slot.change == entry.slot.change);
-        let planned = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id));
-        if let Some(placed) =
-            planned.filter(|placed| placed.image.rewrite.is_some() && !input.options.rollback.image_only)
-        {
+        draft.wants.extend(unread(history, history.unread_changes()));
+        let Some(change) = entry.update_of(&service.id) else { continue };
+        let id = entry.slot.change.clone();
+        let is_whole = !input.options.rollback.image_only;
+        if is_whole && change.image.rewrite.is_some() {
             draft.want_history(input, &service);
-            if !matches!(entry.step_state(placed.at), StepState::Untouched | StepState::RolledBack) {
-                let way = before_rewrite(input.world, input.group, &service, entry, placed.image);
+            if !matches!(change.state, StepState::Untouched | StepState::RolledBack) {
+                let way = before_rewrite(&input.past(&service), &change);
                 ways.push((service, way));
             }
-        } else if let Some((planned, restore)) =
-            planned.and_then(|placed| Some((placed.image, placed.image.restore()?)))
-            && !input.options.rollback.image_only
-        {
-            let way = replaced_revision(input, draft, &service, planned, restore);
-            ways.extend(way.map(|way| (service, RollbackTarget { undoes: Some(entry.slot.change.clone()), ..way })));
-        } else if let Some(step) = step.filter(|step| step.before.image != service.image()) {
-            let (at, change) = (step.at(), entry.slot.change.clone());
-            let way = RollbackTarget::of_image(step.before, CandidateSource::Change(change.clone()), at);
-            ways.push((service, RollbackTarget { undoes: Some(change), ..way }));
+        } else if is_whole && let Some(restore) = change.image.restore() {
+            let way = replaced_revision(input, draft, &service, change.image, restore);
+            ways.extend(way.map(|way| (service, RollbackTarget { undoes: Some(id), ..way })));
+        } else if change.image.from.image != service.image() {
+            let fields = fields_before(history, &service, &change);
+            let way = RollbackTarget::of_image(fields, CandidateSource::Change(id.clone()), change.began());
+            ways.push((service, RollbackTarget { undoes: Some(id), ..way }));
         }
     }
     ways
@@ -115,7 +111,7 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     let mut ambiguous = BTreeSet::new();
     let mut is_present = false;
     for service in in_scope(input, scope) {
-        draft.wants.extend(unread_history(input, &service));
+        draft.wants.extend(past_queries(input.world, input.group, &service));
         match find_image(input, draft, &service, text) {
             Ok(Some(way)) if same(&way.places.image, service.image()) => is_present = true,
             Ok(Some(way)) => ways.push((service, way)),
@@ -151,7 +147,7 @@ fn find_image(
     service: &Service,
     text: &str,
 ) -> Result<Option<RollbackTarget>, Vec<String>> {
-    let all = earlier(input.world, input.group, service, input.facts, input.now);
+    let all = earlier(input.world, service, input.facts, input.now);
     let target = |one: &RollbackCandidate| RollbackTarget::of_image(one.places.clone(), one.source.clone(), one.last);
     let (name, typed) = text.rsplit_once(':').unwrap_or(("", text));
     if text.contains('@') || !may_be_shortened(typed) {

@@ -27,7 +27,7 @@ pub(crate) fn choose_parts(
     service: &Service,
     way: &RollbackTarget,
 ) -> Option<ChosenParts> {
-    let all = revisions(input.world, input.group, service);
+    let all = revisions(input.world, service);
     let present = all.first()?;
     let source = &match &way.revision {
         Some(revision) => (**revision).clone(),
@@ -102,7 +102,7 @@ pub(crate) fn choose_parts(
 
 /// Returns the revision whose parts a rollback to an image offers. One from a task gets the ports and labels from before the last edit.
 fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision], image: &str) -> Option<Revision> {
-    let before_edit = before_last_edit(input.world, input.group, service);
+    let before_edit = before_last_edit(&input.past(service));
     match (offered(all, image).cloned(), before_edit) {
         (Some(mut older), Some(before_edit)) if image != service.image() => {
             older.outer = older.outer.or(before_edit.outer);

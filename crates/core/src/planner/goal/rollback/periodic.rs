@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::Targets;
 use crate::finding::{Code, Severity};
-use crate::history::{RollbackTarget, before_last_deploy, failed_here, has_gone_back, replaced_targets};
+use crate::history::{RollbackTarget, before_last_deploy, failed_here};
 use crate::plan::{Note, SpecEdit};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs, about};
@@ -28,18 +28,14 @@ pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
 
 /// Returns what an idle service had before its last deploy. That needs no proof: a deploy removes the tasks that would give one.
 pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
-    let Inputs { world, group, .. } = *input;
-    if !is_idle(input, service) || has_gone_back(world, group, service) {
+    let past = input.past(service);
+    if !is_idle(input, service) || past.has_gone_back() {
         return None;
     }
-    let image = replaced_targets(world, group, service).into_iter().next();
-    let revision =
-        before_last_deploy(world, group, service).filter(|revision| revision.places.image != service.image());
-    let target = match (revision.as_ref().map(RollbackTarget::from), image) {
-        (Some(revision), Some(image)) if image.places.image != revision.places.image && image.at > revision.at => image,
-        (revision, image) => revision.or(image)?,
-    };
-    (!failed_here(world, group, service, &target.places.image)).then_some(target)
+    let earlier = *past.images().get(1)?;
+    let revision = before_last_deploy(&past).filter(|revision| revision.places.image == earlier.image);
+    let target = revision.as_ref().map_or_else(|| past.image_target(earlier), RollbackTarget::from);
+    (!failed_here(input.world, service, earlier.image)).then_some(target)
 }
 
 /// Names the scheduled services of which nothing shows whether another tool's deploy, which these targets undo, changed them too.

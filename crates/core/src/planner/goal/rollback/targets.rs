@@ -7,10 +7,9 @@ use super::{Targets, edits, in_scope, periodic};
 use crate::diagnosis::cause::{fails_although_running, is_innocent, root_to_mend, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
-    NewestDeploy, RollbackTarget, TargetSearch, Together, before_last_deploy, has_own_trouble, image_way_back,
-    is_mended_by_docker, journal_way, last_resort, revisions,
+    RollbackTarget, StackDeploy, TargetSearch, Together, before_last_change, before_last_deploy, earlier_image,
+    has_own_trouble, is_mended_by_docker, last_resort, revisions,
 };
-use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::planner::check::other_causes::copy_is_gone;
 use crate::planner::check::planned_update::one_shot;
@@ -103,8 +102,8 @@ fn try_previous_spec(
     name: &str,
 ) -> Option<(Service, RollbackTarget)> {
     let service = input.world.service_named(name)?;
-    let way = last_resort(input.world, input.group, service)?;
-    if is_spared(input, draft, scope, service) || is_mended_by_docker(input.world, input.group, service) {
+    let way = last_resort(&input.past(service))?;
+    if is_spared(input, draft, scope, service) || is_mended_by_docker(&input.past(service)) {
         return None;
     }
     let previous = way.revision.as_deref();
@@ -127,8 +126,11 @@ fn try_previous_spec(
                 + " what it had"
         }
     };
-    let target =
-        if previous.is_some() { "the previous spec, as Docker's rollback would" } else { "the previous image" };
+    let target = if previous.is_some() {
+        "the previous spec, as Docker's rollback would".to_owned()
+    } else {
+        way.name_beside(service)
+    };
     let message = format!("no earlier revision is known to work; this plan tries {target}");
     draft.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).service_hint(hint));
     Some((service.clone(), way))
@@ -254,7 +256,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
 /// Returns the targets that undo the newest deploy of a stack, and nothing older.
 fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
     let (world, scope) = (input.world, &Scope::Group);
-    let deploy = match NewestDeploy::of(world, input.group) {
+    let deploy = match StackDeploy::of(world, input.group) {
         Ok(deploy) => deploy,
         Err(wants) => {
             draft.wants.extend(wants);
@@ -317,7 +319,7 @@ fn with_its_database(
             continue;
         }
         draft.want_history(input, service);
-        let (own, its) = (revisions(world, group, service), revisions(world, group, other));
+        let (own, its) = (revisions(world, service), revisions(world, other));
         if let ([present, before, ..], Some(bad), Some(good)) = (&own[..], its.first(), &way.revision) {
             let undone = bad.differences(good);
             if present
@@ -343,7 +345,7 @@ pub(super) fn has_way_back(input: &Inputs<'_>, service: &Service) -> bool {
 }
 
 fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
-    let whole = || match way_back(input.world, input.facts, input.group, service) {
+    let whole = || match way_back(input.world, input.facts, service) {
         TargetSearch::NoneKnown if let Some(way) = periodic::earlier_target(input, service) => {
             TargetSearch::Found(Box::new(way))
         }
@@ -352,7 +354,7 @@ fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
     if !input.options.rollback.image_only {
         return whole();
     }
-    match image_way_back(input.world, input.facts, input.group, service) {
+    match earlier_image(&input.past(service), input.facts) {
         TargetSearch::NoneKnown => match whole() {
             TargetSearch::Found(way) if way.places.image == service.image() => TargetSearch::NoneKnown,
             other => other,
@@ -368,17 +370,16 @@ fn same_deploy(
     service: &Service,
     failing: &Targets,
 ) -> Option<RollbackTarget> {
-    match journal_way(input.world, input.facts, input.group, service) {
-        Ok(Some(TargetSearch::Found(way))) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
+    match before_last_change(&input.past(service), input.facts) {
+        Some(TargetSearch::Found(way)) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
             return Some(*way);
         }
         // It has what a change gave it, and the others do not fail for that change.
-        Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) if !service.is_relabelled() => {
+        Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_)) if !service.is_relabelled() => {
             return None;
         }
-        Ok(Some(TargetSearch::Needs(wants))) => draft.wants.extend(wants),
-        Ok(_) => {}
-        Err(change) => draft.want(input, FactQuery::Record(change)),
+        Some(TargetSearch::Needs(wants)) => draft.wants.extend(wants),
+        _ => {}
     }
     if service.previous.is_none() || service.rollback().is_some() {
         return None;
@@ -388,8 +389,8 @@ fn same_deploy(
     let mut others = failing.iter().filter(|(_, way)| way.undoes.is_none()).map(|(other, _)| other);
     others.clone().find(|other| service.last_update() >= other.last_update().map(|at| at.before(RECENT)))?;
     draft.want_history(input, service);
-    others.find(|other| Together::of_services(input.world, input.group, service, other) >= needed)?;
-    let before = before_last_deploy(input.world, input.group, service);
+    others.find(|other| Together::of_services(input.world, service, other) >= needed)?;
+    let before = before_last_deploy(&input.past(service));
     before.as_ref().map(RollbackTarget::from).or_else(|| periodic::earlier_target(input, service))
 }
 
@@ -409,17 +410,16 @@ fn immediately_before(
     let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
     let mut others: Vec<Service> = Vec::new();
     for service in services {
-        match journal_way(input.world, input.facts, input.group, &service) {
-            Ok(Some(TargetSearch::Found(way))) => {
+        match before_last_change(&input.past(&service), input.facts) {
+            Some(TargetSearch::Found(way)) => {
                 let seq = way.undoes.as_ref().map_or(0, |change| seq(input, change));
                 ways.push((seq, service, *way));
             }
-            Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
+            Some(TargetSearch::AlreadyRolledBack(change)) => {
                 stands.insert(seq(input, &change), change);
             }
-            Ok(Some(TargetSearch::Needs(wants))) => draft.wants.extend(wants),
-            Ok(_) => others.push(service),
-            Err(change) => draft.want(input, FactQuery::Record(change)),
+            Some(TargetSearch::Needs(wants)) => draft.wants.extend(wants),
+            _ => others.push(service),
         }
     }
     let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);

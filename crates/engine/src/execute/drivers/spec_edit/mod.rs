@@ -9,14 +9,13 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::FutureExt;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
-use pinnace_core::journal::{TemporaryPolicy, UpdateIntent};
-use pinnace_core::plan::{Direction, EditedObject, SpecEdit, Step, StepState};
+use pinnace_core::journal::UpdateIntent;
+use pinnace_core::plan::{Direction, Step, StepState};
 use pinnace_core::rollout::{EditedFieldsState, has_target};
-use pinnace_core::swarm::UntouchedHash;
 use pinnace_core::text::problem::Problem;
 
 use super::{Begun, Driver};
-use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
+use crate::docker::{Docker, DockerError, PacedUpdate, SpecEditState, UpdateCredentials};
 use crate::execute::edited_object::{self, Preparation, RETRY, Revision, TRIES};
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;

@@ -1,0 +1,60 @@
+//! The editable fields of a service at the time of an earlier change, worked out backwards from its present spec.
+
+use serde_json::Value;
+
+use crate::journal::{GroupHistory, ServiceChange};
+use crate::plan::{SpecEdit, StepState};
+use crate::swarm::{EditableFields, PLACEMENT, PLATFORMS, Service, SpecField};
+
+pub(crate) fn fields_before(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
+    undone(&without_later_changes(history, service, change), &change.image.edits, &change.image.from.image)
+}
+
+pub(super) fn fields_after(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
+    redone(&without_later_changes(history, service, change), &change.image.edits, &change.image.to.image)
+}
+
+fn without_later_changes(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
+    let mut fields = service.places.clone();
+    for later in history.updates_of(&service.id).take_while(|later| later.entry.slot.seq > change.entry.slot.seq) {
+        if !matches!(later.state, StepState::Untouched | StepState::RolledBack) {
+            fields = undone(&fields, &later.image.edits, &later.image.from.image);
+        }
+    }
+    fields
+}
+
+/// Returns the fields with a step's edits reverted.
+pub(super) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
+    edited(now, edits, image, |edit| if edit.kept { edit.after.as_ref() } else { edit.before.as_ref() })
+}
+
+/// Returns the fields with a step's edits applied.
+pub(crate) fn redone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
+    edited(now, edits, image, |edit| edit.after.as_ref())
+}
+
+fn edited(
+    now: &EditableFields,
+    edits: &[SpecEdit],
+    image: &str,
+    side: impl Fn(&SpecEdit) -> Option<&Value>,
+) -> EditableFields {
+    let mut places = EditableFields { image: image.to_owned(), ..now.clone() };
+    for edit in edits {
+        let value = side(edit).cloned();
+        if edit.path == now.force.path {
+            places.force.value = value;
+        } else if let Some(update) = places.update.as_mut().filter(|update| update.path == edit.path) {
+            update.value = value;
+        } else if edit.path.starts_with(PLACEMENT) {
+            // If the edit created the parent object, the parent exists now: address the field in it.
+            let inside = value.as_ref().and_then(|value| value.get("Platforms")).cloned();
+            places.platforms = match inside {
+                Some(list) => SpecField { path: PLATFORMS.to_owned(), value: Some(list), alone: true },
+                None => SpecField { path: edit.path.clone(), value, alone: now.platforms.alone },
+            };
+        }
+    }
+    places
+}

@@ -1,0 +1,144 @@
+//! The past of a service: one list of its deploys, from the journal, Docker's events, this machine's log, the previous spec, tasks,
+//! recordings and releases. It says what happened; how a deploy fared is for `evidence` to say.
+
+mod copies;
+mod deploy;
+mod order;
+mod signs;
+#[cfg(test)]
+pub(super) mod tests;
+
+use copies::RevisionCopy;
+pub(crate) use deploy::{Deploy, RollbackBy};
+pub(super) use deploy::{Source, Template, Trace};
+use signs::Signs;
+
+use super::earlier_fields::{fields_after, fields_before};
+use super::{CandidateSource, Revision, RollbackTarget};
+use crate::journal::GroupHistory;
+use crate::reference::same;
+use crate::swarm::{GroupKey, Service, Task, with_image};
+use crate::world::World;
+
+pub(crate) struct Past<'a> {
+    pub(super) world: &'a World,
+    pub(super) group: GroupKey,
+    pub(super) service: &'a Service,
+    /// The newest first. The first one brought the present spec.
+    pub deploys: Vec<Deploy<'a>>,
+    pub(super) copies: Vec<RevisionCopy<'a>>,
+}
+
+impl<'a> Past<'a> {
+    /// Builds it from what was read so far.
+    pub fn of(world: &'a World, service: &'a Service) -> Self {
+        let group = GroupKey::of(service);
+        let copies = copies::copies(world, &group, service);
+        let deploys = Signs { world, group: &group, service, copies: &copies }.deploys();
+        Self { world, group, service, deploys, copies }
+    }
+
+    pub(super) fn history(&self) -> &'a GroupHistory {
+        self.world.history(&self.group)
+    }
+
+    /// Iterates over each deploy with the one before it.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&Deploy<'a>, &Deploy<'a>)> {
+        self.deploys.iter().zip(&self.deploys[1..])
+    }
+
+    /// Returns the revision of a deploy if it has a copy, without a verdict.
+    pub(super) fn copy_of(&self, deploy: &Deploy<'_>) -> Option<&Revision> {
+        if let Template::Copy(at) = deploy.template { Some(&self.copies[at].revision) } else { None }
+    }
+
+    /// Returns the last deploy that replaced the tasks; `None` if it left no trace, or if Docker's own rollback came after it.
+    pub fn last_deploy(&self) -> Option<&Deploy<'a>> {
+        if self.service.rollback().is_some() && !self.service.has_new_revision() {
+            return None;
+        }
+        let mut traced = self.deploys.iter().take_while(|deploy| deploy.replaced.is_some());
+        traced.find(|deploy| deploy.replaces_tasks())
+    }
+
+    pub fn deploy_of(&self, task: &Task) -> Option<&Deploy<'a>> {
+        self.deploys.iter().find(|deploy| deploy.tasks().any(|own| own.id == task.id))
+    }
+
+    /// Returns the deploy since which the service has its image.
+    pub fn arrival_of_image(&self) -> &Deploy<'a> {
+        let with_image = self.deploys.iter().take_while(|deploy| same(deploy.image, self.service.image()));
+        with_image.last().unwrap_or(&self.deploys[0])
+    }
+
+    /// Lists the newest deploy of each image, the present one first.
+    pub fn images(&self) -> Vec<&Deploy<'a>> {
+        let mut all: Vec<&Deploy<'a>> = Vec::new();
+        for deploy in &self.deploys {
+            if !all.iter().any(|newer| same(newer.image, deploy.image)) {
+                all.push(deploy);
+            }
+        }
+        all
+    }
+
+    /// Returns the target that restores the image of a deploy alone, from the source that says most about it.
+    pub fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
+        let service = self.service;
+        let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));
+        let best = with_it.flat_map(|other| &other.sources).min_by_key(|source| source.rank());
+        let (fields, source) = match best {
+            Some(Source::Before(change)) => (
+                fields_before(self.history(), service, change),
+                CandidateSource::Change(change.entry.slot.change.clone()),
+            ),
+            Some(Source::After(change)) => (
+                fields_after(self.history(), service, change),
+                CandidateSource::Change(change.entry.slot.change.clone()),
+            ),
+            Some(Source::Recorded(seen)) => (seen.places.clone(), CandidateSource::Seen(seen.by.clone())),
+            Some(Source::PreviousSpec) if let Some(previous) = &service.previous => {
+                (previous.clone(), CandidateSource::EnginePrevious)
+            }
+            Some(Source::Task(task)) => ((*task.places).clone(), CandidateSource::OldTask),
+            Some(Source::Release(release, spec)) => (spec.places.clone(), CandidateSource::Release(release.number)),
+            Some(Source::Spec) => (service.places.clone(), CandidateSource::Now),
+            Some(Source::LocalLog) => {
+                (with_image(&service.places, deploy.image, None), CandidateSource::Seen("this machine".into()))
+            }
+            _ => (with_image(&service.places, deploy.image, None), CandidateSource::Seen("Docker's events".into())),
+        };
+        RollbackTarget::of_image(fields, source, deploy.until)
+    }
+
+    /// Returns whether the last deploy took something back, whoever made it.
+    pub fn has_gone_back(&self) -> bool {
+        self.service.rollback().is_some() || self.deploys[0].rollback.is_some()
+    }
+
+    /// Returns the rollback that ended a deploy.
+    pub(super) fn rollback_of(&self, deploy: &Deploy<'_>) -> Option<&Deploy<'a>> {
+        let (next, _) = self.pairs().find(|(_, before)| std::ptr::eq(*before, deploy))?;
+        next.rollback.and(Some(next))
+    }
+
+    /// Returns whether the rollbacks that still stand have replaced an image, so that a change to it takes them back.
+    pub fn would_undo_rollback(&self, image: &str) -> bool {
+        for (deploy, before) in self.pairs() {
+            if deploy.is_of_undone_change() || same(deploy.image, before.image) {
+                continue;
+            }
+            if deploy.rollback.is_none() {
+                return false;
+            }
+            if same(before.image, image) {
+                return true;
+            }
+        }
+        false
+    }
+}
+
+pub(crate) fn last_deploy<'a>(world: &'a World, service: &'a Service) -> Option<Deploy<'a>> {
+    Past::of(world, service).last_deploy().cloned()
+}

@@ -1,0 +1,250 @@
+//! Puts the signs of a service's past into one order. A *write* says that one revision replaced another, and a *sighting* that the
+//! service had a revision at some time. Signs of the same deploy become one entry.
+
+use std::time::Duration;
+
+use super::copies::RevisionCopy;
+use super::deploy::{Deploy, RollbackBy, Source, Template, Trace};
+use crate::reference::same;
+use crate::swarm::{TaskState, UpdateState};
+use crate::time::Time;
+use crate::timeline::limits::WRITE_TOLERANCE;
+
+pub(super) const NEVER: Time = Time(i64::MAX);
+
+/// A deploy while the list is built.
+#[derive(Default)]
+pub(super) struct Entry<'a> {
+    pub deploy: Deploy<'a>,
+    /// It happened between these times.
+    pub earliest: Time,
+    pub latest: Time,
+    /// What its write says about the deploy before it.
+    pub replaced_template: Template,
+    pub replaced_sources: Vec<Source<'a>>,
+}
+
+pub(super) struct Sighting<'a> {
+    pub image: &'a str,
+    pub template: Template,
+    pub at: Time,
+    pub source: Source<'a>,
+}
+
+impl<'a> Entry<'a> {
+    pub fn new(deploy: Deploy<'a>) -> Self {
+        let earliest = if deploy.or_earlier { Time::default() } else { deploy.at.before(WRITE_TOLERANCE) };
+        Self { earliest, latest: deploy.at.after(WRITE_TOLERANCE), deploy, ..Self::default() }
+    }
+
+    fn without_trace(image: &'a str, template: Template, earliest: Time, at: Time) -> Self {
+        let deploy = Deploy { image, template, at, or_earlier: true, ..Deploy::default() };
+        Self { deploy, earliest, latest: at, ..Self::default() }
+    }
+
+    fn uncertainty(&self) -> Duration {
+        self.latest.since(self.earliest)
+    }
+
+    fn may_have(&self, image: &str, template: Template) -> bool {
+        let own = self.deploy.template;
+        same(self.deploy.image, image) && (own == template || own == Template::Unknown || template == Template::Unknown)
+    }
+
+    fn learn_template(&mut self, template: Template) {
+        if self.deploy.template == Template::Unknown {
+            self.deploy.template = template;
+        }
+    }
+
+    fn is_same_write(&self, write: &Self) -> bool {
+        let has_same_origin = match (self.deploy.replaced, write.deploy.replaced) {
+            (Some(own), Some(other)) => same(own, other),
+            // After its own rollback, Docker may not say what it took out.
+            _ => self.deploy.rollback.is_some(),
+        };
+        let is_same_time = self.earliest <= write.latest && write.earliest <= self.latest;
+        let is_other_trace = !write.deploy.traces.iter().any(|trace| self.deploy.traces.contains(trace));
+        has_same_origin && is_same_time && is_other_trace && same(self.deploy.image, write.deploy.image)
+    }
+
+    fn absorb(&mut self, mut write: Self) {
+        if write.uncertainty() < self.uncertainty() {
+            self.deploy.at = write.deploy.at;
+            self.deploy.or_earlier = write.deploy.or_earlier;
+            self.earliest = write.earliest;
+            self.latest = write.latest;
+        }
+        if write.deploy.template != Template::Unknown {
+            self.deploy.template = write.deploy.template;
+            self.replaced_template = write.replaced_template;
+        }
+        if self.deploy.edits.is_empty() {
+            self.deploy.edits = write.deploy.edits;
+        }
+        self.deploy.replaced = self.deploy.replaced.or(write.deploy.replaced);
+        self.deploy.rollback = write.deploy.rollback.or(self.deploy.rollback);
+        self.deploy.traces.append(&mut write.deploy.traces);
+        self.deploy.sources.append(&mut write.deploy.sources);
+        self.replaced_sources.append(&mut write.replaced_sources);
+    }
+
+    fn add_sighting(&mut self, sighting: &Sighting<'a>) {
+        // The journal only knows when the whole change began.
+        let is_first_task_of_change = self.deploy.traces == [Trace::Journal]
+            && self.deploy.rollback.is_none()
+            && matches!(sighting.source, Source::Task(_))
+            && (self.deploy.at..self.latest).contains(&sighting.at);
+        if is_first_task_of_change || (self.deploy.traces.is_empty() && sighting.at < self.deploy.at) {
+            self.deploy.at = sighting.at;
+            self.latest = sighting.at;
+        }
+        self.learn_template(sighting.template);
+        self.deploy.sources.push(sighting.source);
+    }
+}
+
+/// The entries, the oldest first.
+pub(super) struct Order<'a>(pub Vec<Entry<'a>>);
+
+impl<'a> Order<'a> {
+    /// The writes of one source have to come newest first.
+    pub fn add_write(&mut self, write: Entry<'a>) {
+        let place = self.0.partition_point(|entry| entry.deploy.at <= write.deploy.at);
+        let known = (0..self.0.len()).rev().find(|at| {
+            let entry = &self.0[*at];
+            // A write without a time can only be the one beside it.
+            let is_dated = !entry.deploy.or_earlier && !write.deploy.or_earlier;
+            (is_dated || *at == place || at + 1 == place) && entry.is_same_write(&write)
+        });
+        match known {
+            Some(at) => self.0[at].absorb(write),
+            None => self.0.insert(place, write),
+        }
+    }
+
+    /// Returns the deploy that a rollout which began then belongs to.
+    pub fn find_rollout(&self, at: Time) -> Option<usize> {
+        self.0.iter().position(|entry| entry.deploy.rollout.is_none() && (entry.earliest..=entry.latest).contains(&at))
+    }
+
+    /// Adds the start of a rollout that kept the image.
+    pub fn add_rollout(&mut self, at: Time, present_image: &'a str) -> usize {
+        let place = self.0.partition_point(|entry| entry.deploy.at <= at);
+        let before = self.0[..place].last().map(|entry| entry.deploy.image);
+        let image = self.0.get(place).and_then(|next| next.deploy.replaced).or(before).unwrap_or(present_image);
+        let traces = vec![Trace::RolloutEvent];
+        self.0.insert(place, Entry::new(Deploy { image, replaced: Some(image), at, traces, ..Deploy::default() }));
+        place
+    }
+
+    pub fn set_rollout(&mut self, at: usize, state: &'a UpdateState) {
+        let deploy = &mut self.0[at].deploy;
+        if *state == UpdateState::RollbackStarted && deploy.change.is_none() {
+            deploy.rollback = Some(RollbackBy::Docker);
+        }
+        deploy.rollout = Some(state);
+    }
+
+    /// Adds the sightings, and returns the deploys, the newest first. `end` is a write that would replace the present spec.
+    pub fn finish(
+        mut self,
+        end: Entry<'a>,
+        mut sightings: Vec<Sighting<'a>>,
+        copies: &[RevisionCopy<'_>],
+    ) -> Vec<Deploy<'a>> {
+        self.0.push(end);
+        self.add_replaced();
+        sightings.sort_by_key(|sighting| sighting.at);
+        for sighting in &sightings {
+            self.add_sighting(sighting);
+        }
+        self.add_replaced();
+
+        for at in 1..self.0.len() {
+            let template = self.0[at].replaced_template;
+            let mut sources = std::mem::take(&mut self.0[at].replaced_sources);
+            if self.0[at].deploy.replaced.is_some() {
+                self.0[at - 1].learn_template(template);
+                self.0[at - 1].deploy.sources.append(&mut sources);
+            }
+        }
+        self.0.pop();
+
+        let mut deploys: Vec<Deploy<'a>> = Vec::new();
+        for Entry { mut deploy, .. } in self.0 {
+            if let Some(before) = deploys.last_mut() {
+                let has_same_copy = matches!(deploy.template, Template::Copy(_)) && deploy.template == before.template;
+                if deploy.may_be_restart() && has_same_copy {
+                    before.sources.append(&mut deploy.sources);
+                    continue;
+                }
+                link(before, &mut deploy, copies);
+            }
+            deploys.push(deploy);
+        }
+        deploys.reverse();
+        deploys
+    }
+
+    /// Adds the revisions that are only known from the writes that replaced them.
+    fn add_replaced(&mut self) {
+        for entry in std::mem::take(&mut self.0) {
+            let before = self.0.last();
+            if let Some(image) = entry.deploy.replaced
+                && !before.is_some_and(|before| before.may_have(image, entry.replaced_template))
+            {
+                let earliest = before.map(|before| before.earliest).unwrap_or_default();
+                self.0.push(Entry::without_trace(image, entry.replaced_template, earliest, entry.deploy.at));
+            }
+            self.0.push(entry);
+        }
+    }
+
+    fn add_sighting(&mut self, sighting: &Sighting<'a>) {
+        let end = self.0.len() - 1;
+        let place = self.0[..end].partition_point(|entry| entry.deploy.at <= sighting.at);
+        let was_deployed =
+            |at: &usize| self.0[*at].earliest <= sighting.at && self.0[*at].may_have(sighting.image, sighting.template);
+        let mut known = place.checked_sub(1).filter(was_deployed);
+        known = known.or_else(|| (0..end).filter(was_deployed).find(|at| sighting.at <= self.0[at + 1].latest));
+        // A release may be stored with what worked before a service failed.
+        if matches!(sighting.source, Source::Release(..)) {
+            known = known.or_else(|| (0..end).rfind(was_deployed));
+        }
+        let at = known.unwrap_or_else(|| {
+            self.0.insert(place, Entry::without_trace(sighting.image, sighting.template, sighting.at, sighting.at));
+            place
+        });
+        self.0[at].add_sighting(sighting);
+    }
+}
+
+/// Works out what two deploys that follow each other say about each other.
+fn link<'a>(before: &mut Deploy<'a>, deploy: &mut Deploy<'a>, copies: &[RevisionCopy<'_>]) {
+    let is_dated = deploy.replaced.is_some() || !deploy.traces.is_empty();
+    before.until = Some(if is_dated { deploy.at } else { last_sign(before).min(deploy.at) });
+    if deploy.replaced.is_none() && before.tasks().next().is_some() && (is_dated || deploy.tasks().next().is_some()) {
+        deploy.replaced = Some(before.image);
+    }
+
+    let changed_only_image = deploy.change.is_some_and(|change| change.image.revisions().is_none());
+    if let (Template::Copy(old), Template::Copy(new)) = (before.template, deploy.template)
+        && deploy.replaced.is_some()
+        && deploy.edits.is_empty()
+        && !changed_only_image
+    {
+        deploy.edits = copies[new].revision.template.differences(&copies[old].revision.template);
+    }
+}
+
+fn last_sign(deploy: &Deploy<'_>) -> Time {
+    let times = deploy.sources.iter().filter_map(|source| match source {
+        Source::Task(task) if task.state == TaskState::Running => Some(NEVER),
+        Source::Task(task) => task.since,
+        Source::Recorded(seen) => seen.at,
+        Source::Release(release, _) => release.reached,
+        _ => None,
+    });
+    times.fold(deploy.at, Time::max)
+}

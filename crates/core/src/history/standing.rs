@@ -1,0 +1,151 @@
+//! The two rules over the past of a service: which deploy is the last that worked, and which a rollback must not skip unasked.
+
+use super::RollbackTarget;
+use super::evidence::of_image;
+use super::past::{Deploy, Past, Template};
+use super::revisions::{has_own_trouble, revision_of};
+use crate::reference::is_named;
+use crate::swarm::UpdateState;
+use crate::timeline::{Clue, RunVerdict};
+
+/// What an earlier deploy is worth as a target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    Worked,
+    LikelyWorked,
+    Unknown,
+    Failed,
+    RolledBack,
+}
+
+impl Standing {
+    /// Judges the image of a deploy, with whatever templates it had.
+    pub fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
+        if let Some(rollback) = past.rollback_of(deploy) {
+            // A change that failed may have taken it back for the sake of another service.
+            if !rollback.is_of_undone_change() || !has_own_trouble(past.world, past.service) {
+                return Self::RolledBack;
+            }
+        }
+        let evidence = of_image(past, deploy.image);
+        if evidence.is_good() {
+            Self::Worked
+        } else if evidence.has_failed() {
+            Self::Failed
+        } else if evidence.likely_ran && evidence.verdict == RunVerdict::NotKnown {
+            Self::LikelyWorked
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
+/// Returns the newest deploy of another build that worked. A proof is no reason to go back past one that likely did.
+pub(super) fn last_that_worked<'p, 'a>(
+    past: &'p Past<'a>,
+    is_present_build: impl Fn(&str) -> bool,
+) -> Option<&'p Deploy<'a>> {
+    let mut earlier = past.images().into_iter().filter(|deploy| !is_present_build(deploy.image));
+    earlier.find(|deploy| matches!(Standing::of_image(past, deploy), Standing::Worked | Standing::LikelyWorked))
+}
+
+/// Returns the newest deploy between the present one and a target that may have worked.
+pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Option<&'p Deploy<'a>> {
+    for deploy in &past.deploys[1..] {
+        let has_target_image = is_named(deploy.image, &target.places.image);
+        let has_target_parts = target
+            .revision
+            .as_deref()
+            .is_none_or(|revision| past.copy_of(deploy).is_some_and(|copy| !copy.has_other_parts(revision)));
+        if (has_target_image && has_target_parts) || deploy.until < target.last_use() {
+            break;
+        }
+
+        let standing = if has_failed_tasks(past, deploy) {
+            Standing::Failed
+        } else if past.rollback_of(deploy).is_some() {
+            Standing::RolledBack
+        } else if !has_target_image && !is_named(deploy.image, past.service.image()) {
+            Standing::of_image(past, deploy)
+        } else if target.revision.is_some() && deploy.template != Template::Copy(0) && is_edit(deploy) {
+            Standing::Unknown
+        } else {
+            continue;
+        };
+        if may_have_worked(standing, deploy.rollout, deploy.is_previous_spec()) {
+            return Some(deploy);
+        }
+    }
+    None
+}
+
+fn may_have_worked(standing: Standing, rollout: Option<&UpdateState>, is_previous_spec: bool) -> bool {
+    match (standing, rollout) {
+        (Standing::Worked, _) => true,
+        (Standing::Failed | Standing::RolledBack, _) => false,
+        (_, Some(state)) => *state == UpdateState::Completed,
+        (_, None) => is_previous_spec,
+    }
+}
+
+/// Returns whether a deploy may have had parts of its own, and the journal does not know better how it ended.
+fn is_edit(deploy: &Deploy<'_>) -> bool {
+    deploy.is_previous_spec() || (deploy.images().is_none() && deploy.change.is_none())
+}
+
+/// Docker also completes a rollout whose tasks crash after its monitor period.
+fn has_failed_tasks(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
+    if let Some(revision) = revision_of(past, deploy) {
+        return revision.verdict == RunVerdict::FailedHere;
+    }
+    let remembered = past.world.task_log(&past.service.id).remembered.iter().map(|known| known.clue);
+    let mut failures = remembered.filter(Clue::is_failure);
+    !deploy.or_earlier && failures.any(|clue| (Some(deploy.at)..deploy.until).contains(&clue.at))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::past::tests::{story, tag};
+
+    #[test]
+    fn the_last_that_worked_is_the_newest_that_ran_and_was_not_rolled_back() {
+        for (told, expected) in [
+            ("1 ran, tool 2", Some("1")),
+            ("1, tool 2", None),
+            ("1 ran, tool 2 ran, tool 3", Some("2")),
+            ("1 ran, tool 2 crashed, tool 3", Some("1")),
+            ("1 ran, tool 2, tool 3", Some("1")),
+            ("1 ran, pin 2, tool 3", Some("2")),
+            ("1 ran, pin 2 ran, undone 3, restart", Some("1")),
+            ("0 ran, pin 1, pin 2 ran, rollback 1", Some("0")),
+            ("1 ran, tool 2 ran, tool 1 ran, tool 3", Some("1")),
+        ] {
+            let sample = story(told);
+            let past = Past::of(&sample.world, &sample.service);
+            let found = last_that_worked(&past, |image| image == sample.service.image());
+            assert_eq!(found.map(|deploy| tag(deploy.image)), expected, "{told}");
+        }
+    }
+
+    #[test]
+    fn a_deploy_is_skipped_unless_it_failed_or_nothing_speaks_for_it() {
+        for (told, expected) in [
+            ("1 ran, tool 2", None),
+            ("1 ran, tool 2, tool 3", Some("2")),
+            ("1 ran, tool 2 paused, tool 3", None),
+            ("1 ran, tool 2 crashed, tool 3", None),
+            ("1 ran, tool 2 completed, tool 3 paused, tool 4", Some("2")),
+            ("1 ran, tool 2 updating, tool 3 paused, tool 4", None),
+            ("1 ran, pin 2, tool 3 crashed, tool 4", Some("2")),
+            ("1 ran, undone 2, tool 3 crashed, tool 4", None),
+            ("0 ran, tool 1 ran, tool 2 crashed, tool 3", None),
+        ] {
+            let sample = story(told);
+            let past = Past::of(&sample.world, &sample.service);
+            let first = past.deploys.iter().find(|deploy| tag(deploy.image) == "1").unwrap();
+            let found = skipped(&past, &past.image_target(first));
+            assert_eq!(found.map(|deploy| tag(deploy.image)), expected, "{told}");
+        }
+    }
+}
