@@ -8,7 +8,7 @@ use std::{io, thread};
 /// The number of texts that may wait for the disk.
 const WAITING: usize = 8192;
 /// The longest wait for the disk at the end of the program.
-const PATIENCE: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 enum Job {
     Write(Vec<u8>),
@@ -65,7 +65,7 @@ impl BackgroundWriter {
     pub fn flush(&self) {
         let (done, wait) = channel();
         if self.0.try_send(Job::Flush(done)).is_ok() {
-            let _ = wait.recv_timeout(PATIENCE);
+            let _ = wait.recv_timeout(FLUSH_TIMEOUT);
         }
     }
 }

@@ -117,7 +117,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     let cli = CliContext { common: args.common, out, given, choice: None };
     let chosen = args.verb.unwrap_or(Verb::Console(args.console));
     // The log has the name of the verb, and none of its arguments.
-    let name: String = format!("{chosen:?}").chars().take_while(|one| one.is_alphanumeric()).collect();
+    let name: String = format!("{chosen:?}").chars().take_while(|character| character.is_alphanumeric()).collect();
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
     let done = match chosen {
         _ if is_misplaced => Err(usage("`--record` is for the console", "use it as `pinnace --record FILE`")),

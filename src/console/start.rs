@@ -117,7 +117,7 @@ fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
     for (text, hint) in &parts.unusable {
         note(text.clone(), hint.clone());
     }
-    if parts.clusters.iter().any(|one| one.cluster.journal.is_local()) {
+    if parts.clusters.iter().any(|cluster| cluster.cluster.journal.is_local()) {
         let hint = "use `--journal swarm` if pinnace may create configs in the swarm".to_owned();
         note(LOCAL_JOURNAL.to_owned(), hint);
     }
@@ -161,7 +161,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
                 state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
             }
         }
-        if parts.clusters.first().is_some_and(|one| !one.cluster.docker.is_read_only()) {
+        if parts.clusters.first().is_some_and(|cluster| !cluster.cluster.docker.is_read_only()) {
             layout = Some(layout_file::LayoutWriter::start(handle, folder.clone(), inbox.clone()));
         }
     }

@@ -40,7 +40,7 @@ const MOUSE_ON: &str = "\x1b[?1000h\x1b[?1006h";
 const MOUSE_OFF: &str = "\x1b[?1006l\x1b[?1000l";
 
 /// The timeout for a terminal that takes no bytes while it is restored.
-const PATIENCE: Duration = Duration::from_secs(1);
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The terminal while the console owns it; restored on drop.
 pub struct ConsoleTerminal {
@@ -138,7 +138,7 @@ impl ConsoleTerminal {
     /// Waits until the terminal has shown all frames, but not for ever. The shell would take its answers for keys.
     fn wait_for_frames(&self) {
         let mut waited = Duration::ZERO;
-        while !self.outlet.is_done() && waited < PATIENCE {
+        while !self.outlet.is_done() && waited < RESTORE_TIMEOUT {
             thread::sleep(Duration::from_millis(5));
             waited += Duration::from_millis(5);
         }
@@ -192,7 +192,8 @@ impl ConsoleTerminal {
             return Ok(());
         }
         // A control character ends the title, and would write the rest on the screen.
-        let text: String = title.iter().flat_map(|title| title.chars()).filter(|one| !one.is_control()).collect();
+        let text: String =
+            title.iter().flat_map(|title| title.chars()).filter(|character| !character.is_control()).collect();
         self.title = title;
         write!(self.outlet, "\x1b]2;{text}\x1b\\")?;
         self.outlet.flush()
@@ -209,7 +210,7 @@ impl ConsoleTerminal {
 
     /// Calls the operator.
     pub fn notify(&mut self, kind: NotificationKind, text: &str) -> io::Result<()> {
-        let text: String = text.chars().filter(|one| !one.is_control()).collect();
+        let text: String = text.chars().filter(|character| !character.is_control()).collect();
         match kind {
             NotificationKind::None => return Ok(()),
             NotificationKind::Bell => self.outlet.write_all(b"\x07")?,
@@ -336,7 +337,7 @@ fn restore() {
         let _ = done.send(());
     });
     if writer.is_ok() {
-        let _ = wait.recv_timeout(PATIENCE);
+        let _ = wait.recv_timeout(RESTORE_TIMEOUT);
     }
 }
 

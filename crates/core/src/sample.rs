@@ -15,7 +15,7 @@ use crate::time::{ClockOffset, Time};
 pub const NOW: Time = Time(1_795_132_800_000);
 
 /// The editable fields of a service with this image, without platforms and with a force counter of 0.
-pub fn places(image: &str) -> EditableFields {
+pub fn editable_fields(image: &str) -> EditableFields {
     EditableFields {
         image: image.to_owned(),
         platforms: SpecField { path: "/TaskTemplate/Placement/Platforms".into(), value: None, alone: false },
@@ -57,7 +57,7 @@ pub fn service(name: &str, image: &str) -> Service {
         created: Some(Time(NOW.0 - 86_400_000)),
         updated: Some(Time(NOW.0 - 3_600_000)),
         labels: BTreeMap::new(),
-        places: places(image),
+        editable_fields: editable_fields(image),
         rest: UntouchedHash("rest".into()),
         template: UntouchedHash("template".into()),
         previous: None,
@@ -104,7 +104,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         slot: Some(1),
         node: Some(format!("{node}-id").into()),
         image: service.image().into(),
-        places: std::sync::Arc::new(service.places.clone()),
+        editable_fields: std::sync::Arc::new(service.editable_fields.clone()),
         reserved: None,
         restart_limit: None,
         rest: None,
@@ -144,7 +144,7 @@ pub(crate) fn health(
     nodes: &BTreeMap<crate::swarm::id::NodeId, Node>,
 ) -> crate::timeline::Health {
     use crate::timeline::{Setting, Timeline, limits};
-    Timeline::new(service, tasks, Setting::at(NOW, nodes)).health(limits::PATIENCE)
+    Timeline::new(service, tasks, Setting::at(NOW, nodes)).health(limits::DEFAULT_WAIT)
 }
 
 /// The tasks of a slot from their story, the oldest first: `stopped:900 crashed:40 running:5`.
@@ -186,7 +186,7 @@ pub(crate) fn story(service: &Service, text: &str) -> Vec<Task> {
         }
         tasks.push(Task {
             image: image.into(),
-            places: std::sync::Arc::new(places(image)),
+            editable_fields: std::sync::Arc::new(editable_fields(image)),
             desired: if state.is_over() { TaskState::Shutdown } else { state.clone() },
             created: Some(Time(created)),
             since: Some(Time(if state.is_over() { start + up + stop } else { start })),

@@ -34,12 +34,12 @@ const LOGS_AT_ONCE: usize = 20;
 /// The longest wait for all of those.
 const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
 /// The longest wait for the engine's answer about an image, so that a plan is not held up by it.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const ENGINE_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait for an image that is named by its digest. It was resolved before, so the answer changes no plan: a
 /// rollback to it is possible without its registry.
-const PATIENCE_WITH_DIGEST: Duration = Duration::from_secs(5);
+const DIGEST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait for an image that is named by its tag: a slow registry needs seconds for each of several answers.
-const PATIENCE_WITH_TAG: Duration = Duration::from_secs(20);
+const TAG_LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The most rounds of queries before a draft is used as it is; each round answers all queries of the draft
 /// before.
 const ROUNDS: usize = 12;
@@ -82,7 +82,7 @@ impl Cluster {
             let named = services.iter().filter_map(|id| world.services.get(id));
             let mut wants = cause::queries(world, facts, named.clone());
             // They may be victims, or share a node. No registry is waited for on their account.
-            let others = world.afflicted().filter(|other| world.state(&other.id).is_trouble());
+            let others = world.failing().filter(|other| world.state(&other.id).is_trouble());
             wants.extend(
                 cause::queries(world, facts, named.chain(others)).into_iter().filter(FactQuery::is_for_cluster),
             );
@@ -322,7 +322,8 @@ impl Cluster {
         let mut found = self.docker.health_of(task).await;
         if let Some(image) = ImageRef::parse(&found.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())
             && let Some(digest) = &image.digest
-            && let Ok(about) = tokio::time::timeout(PATIENCE, self.image_info(&image.by_digest(digest))).await
+            && let Ok(about) =
+                tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, self.image_info(&image.by_digest(digest))).await
         {
             found.test = about.known().map(|about| about.config.health.clone()).unwrap_or_default();
         }
@@ -367,7 +368,8 @@ impl Cluster {
     pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
         let listed = self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await;
         if listed.failed().is_some_and(|why| *why != LookupError::RateLimited)
-            && let Ok(Ok(names)) = tokio::time::timeout(PATIENCE, Box::pin(self.docker.built_tags(text))).await
+            && let Ok(Ok(names)) =
+                tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, Box::pin(self.docker.built_tags(text))).await
             && !names.is_empty()
         {
             return self.learned(Ok(Arc::new(Tags { names, cut: false, ..Tags::default() })), FactSource::Engine);
@@ -379,9 +381,10 @@ impl Cluster {
     async fn engine(&self, text: &str) -> Fact<ResolvedImage> {
         let answer = match ImageRef::parse(text) {
             Ok(image) => {
-                let answer = tokio::time::timeout(PATIENCE, self.by_engine(&image)).await;
-                answer
-                    .unwrap_or_else(|_| Err(LookupError::Unreachable(format!("no answer in {} s", PATIENCE.as_secs()))))
+                let answer = tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, self.by_engine(&image)).await;
+                answer.unwrap_or_else(|_| {
+                    Err(LookupError::Unreachable(format!("no answer in {} s", ENGINE_LOOKUP_TIMEOUT.as_secs())))
+                })
             }
             Err(error) => Err(LookupError::Other(error.to_string())),
         };
@@ -391,7 +394,7 @@ impl Cluster {
     /// Returns whether the engine gets an image without credentials; a failed fact if it fails for another reason.
     async fn is_public(&self, text: &str) -> Fact<bool> {
         let ask = async { self.distribution(&ImageRef::parse(text).ok()?, None).await.into() };
-        let answer = match tokio::time::timeout(PATIENCE, ask).await.ok().flatten() {
+        let answer = match tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, ask).await.ok().flatten() {
             Some(Ok(_)) => Ok(true),
             // Some registries hide what is private.
             Some(Err(why)) if why.concerns_login() || why == LookupError::NotFound => Ok(false),
@@ -417,7 +420,7 @@ impl Cluster {
             Ok(image) => image,
             Err(error) => return self.learned(Err(LookupError::Other(error.to_string())), FactSource::Registry),
         };
-        let patience = if image.digest.is_some() { PATIENCE_WITH_DIGEST } else { PATIENCE_WITH_TAG };
+        let patience = if image.digest.is_some() { DIGEST_LOOKUP_TIMEOUT } else { TAG_LOOKUP_TIMEOUT };
         let cluster = self.clone();
         // The engine goes on looking a name up whoever waits for it, so the resolver has to see the end: it asks the engine
         // about one such name at a time.

@@ -24,7 +24,9 @@ impl Cluster {
                 continue;
             }
             let answer =
-                tokio::time::timeout(crate::fact_lookup::PATIENCE, self.without_credentials(&image)).await.ok();
+                tokio::time::timeout(crate::fact_lookup::ENGINE_LOOKUP_TIMEOUT, self.without_credentials(&image))
+                    .await
+                    .ok();
             if answer.as_ref().is_some_and(|answer| answer.known().is_some()) {
                 continue;
             }

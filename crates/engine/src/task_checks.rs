@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::docker::{Container, Job, LogRange, LogTarget, base_url};
 
 /// The time limit of one probe, and of one log.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The most tasks of each side whose logs are read, and the most lines of each.
 const SAMPLED: usize = 3;
 const TAIL: u32 = 1000;
@@ -66,9 +66,9 @@ impl Cluster {
         let read = tokio::try_join!(self.docker.containers(std::slice::from_ref(service)), self.docker.nodes());
         let (all, nodes) = read.map_err(|fault| fault.why())?;
         let containers: Option<Vec<&Container>> =
-            tasks.iter().map(|task| all.iter().find(|one| one.task == *task)).collect();
+            tasks.iter().map(|task| all.iter().find(|container| container.task == *task)).collect();
         let containers = containers.ok_or("a task has just ended")?;
-        let direct = join_all(containers.iter().map(|one| self.probe_at_node(probe, one, &nodes))).await;
+        let direct = join_all(containers.iter().map(|container| self.probe_at_node(probe, container, &nodes))).await;
         let direct: Option<Vec<ProbeAnswer>> = direct.into_iter().collect();
         match direct {
             Some(answers) if !answers.contains(&ProbeAnswer::Silent) => Ok(answers),
@@ -87,9 +87,9 @@ impl Cluster {
         let answer = match &probe.path {
             Some(path) => {
                 let (client, url) = (self.docker.port_client(None).ok()?, base_url(false, host, port) + path);
-                client.status(&url, probe.host.as_deref(), PATIENCE).await.map(ProbeAnswer::Status)
+                client.status(&url, probe.host.as_deref(), PROBE_TIMEOUT).await.map(ProbeAnswer::Status)
             }
-            None => self.docker.connects(host, port, PATIENCE).await.then_some(ProbeAnswer::Connects),
+            None => self.docker.connects(host, port, PROBE_TIMEOUT).await.then_some(ProbeAnswer::Connects),
         };
         Some(answer.unwrap_or(ProbeAnswer::Silent))
     }
@@ -101,9 +101,10 @@ impl Cluster {
         nodes: &[Node],
         mut job: Job,
     ) -> Result<Vec<ProbeAnswer>, String> {
-        let addresses: Option<Vec<&str>> = containers.iter().map(|one| address(one, nodes)).collect();
+        let addresses: Option<Vec<&str>> = containers.iter().map(|container| address(container, nodes)).collect();
         let addresses = addresses.ok_or("the service has no network, and its nodes cannot be reached from here")?;
-        let takes_job = |one: &&&Container| nodes.iter().any(|node| node.id == one.node && node.takes_tasks());
+        let takes_job =
+            |container: &&&Container| nodes.iter().any(|node| node.id == container.node && node.takes_tasks());
         let beside = containers.iter().find(takes_job).ok_or("no node of its tasks takes a job")?;
         let (port, image) = (probe.port.to_string(), job.image.clone().unwrap_or_default());
         let host = probe.host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
@@ -138,7 +139,8 @@ impl Cluster {
         for (side, answers) in sides.iter_mut().zip(answers) {
             let sampled = side.running.iter().take(SAMPLED).filter(|_| revision.service.unreadable_log.is_none());
             let logs =
-                join_all(sampled.map(|task| tokio::time::timeout(PATIENCE, self.count_log(task, since, now)))).await;
+                join_all(sampled.map(|task| tokio::time::timeout(PROBE_TIMEOUT, self.count_log(task, since, now))))
+                    .await;
             let (counts, lines): (Vec<LogCount>, Vec<Vec<String>>) = logs.into_iter().flatten().flatten().unzip();
             last_lines.get_or_insert(lines.into_iter().next().unwrap_or_default());
             (side.logs, side.answers) = (counts, answers);

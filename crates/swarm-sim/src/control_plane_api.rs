@@ -28,8 +28,11 @@ pub fn answer(world: &mut World, asked: &HttpRequest) -> Option<(u16, Value)> {
             Ok(json!({ "version": plane.version, "revision": "sim", "revision_time": rfc3339(0), "arch": "amd64" }))
         }
         ["v1", "hosts"] => {
-            let versions: Vec<Value> =
-                plane.manifest.keys().map(|one| json!({ "postgres_version": one, "spock_version": "5" })).collect();
+            let versions: Vec<Value> = plane
+                .manifest
+                .keys()
+                .map(|version| json!({ "postgres_version": version, "spock_version": "5" }))
+                .collect();
             Ok(
                 json!({ "hosts": [{ "id": "host", "orchestrator": "swarm", "data_dir": "/data", "peer_addresses": ["host"], "client_addresses": ["host"],
                 "status": { "state": "healthy", "updated_at": rfc3339(world.now()), "components": {} }, "supported_pgedge_versions": versions }] }),
@@ -50,11 +53,11 @@ pub fn answer(world: &mut World, asked: &HttpRequest) -> Option<(u16, Value)> {
 fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) -> Answer {
     let body: Value = serde_json::from_slice(&asked.body).unwrap_or_default();
     let Some(stored) = world.database(id).cloned() else { return not_found() };
-    let find = |task: &str| stored.tasks.iter().find(|one| one.id == task).map_or_else(not_found, Ok);
+    let find = |task: &str| stored.tasks.iter().find(|entry| entry.id == task).map_or_else(not_found, Ok);
     let (kind, spec) = match (asked.method.as_str(), path) {
         ("GET", []) => return Ok(database(world, id, asked.value("include") == "available_upgrades")),
         ("GET", ["tasks"]) => {
-            return Ok(json!({ "tasks": stored.tasks.iter().rev().map(|one| task(id, one)).collect::<Vec<_>>() }));
+            return Ok(json!({ "tasks": stored.tasks.iter().rev().map(|entry| task(id, entry)).collect::<Vec<_>>() }));
         }
         ("GET", ["tasks", one]) => return Ok(task(id, find(one)?)),
         ("GET", ["tasks", one, "log"]) => return Ok(log(id, find(one)?, asked)),
@@ -68,7 +71,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
         ("POST", []) => ("update", updated(world, &stored.spec, body["spec"].clone())?),
         ("POST", ["upgrade"]) => {
             let mut spec = stored.spec.clone();
-            let upgrade = upgrades(world, &spec).into_iter().find(|one| one["image"] == body["image"]);
+            let upgrade = upgrades(world, &spec).into_iter().find(|upgrade| upgrade["image"] == body["image"]);
             let Some(upgrade) = upgrade else { return invalid("image is not an available upgrade") };
             spec["postgres_version"] = upgrade["postgres_version"].clone();
             ("upgrade", spec)
@@ -79,7 +82,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
         return Err((409, "database_not_modifiable", "the target database is not in a modifiable state".to_owned()));
     }
     world.begin_database_task(id, kind, spec);
-    let begun = world.database(id).and_then(|database| database.tasks.last().map(|one| task(id, one)));
+    let begun = world.database(id).and_then(|database| database.tasks.last().map(|last| task(id, last)));
     Ok(json!({ "task": begun, "database": database(world, id, false) }))
 }
 
@@ -200,7 +203,8 @@ fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
     };
     let instances: Vec<Value> = services.iter().filter_map(instance).collect();
     let follows = world.control_plane.as_ref().is_some_and(|plane| plane.is_at_least([0, 11]));
-    let is_ill = follows && stored.state == "available" && instances.iter().any(|one| one["state"] != "available");
+    let is_ill =
+        follows && stored.state == "available" && instances.iter().any(|instance| instance["state"] != "available");
     let state = if is_ill { "degraded" } else { stored.state };
     let mut database =
         json!({ "id": id, "state": state, "created_at": now, "updated_at": now, "instances": instances });

@@ -60,7 +60,7 @@ pub(crate) fn to_next(scroll: &mut ListState, marked: &[bool], page: usize, forw
 
 /// Returns the next or the previous item; after the last comes the first.
 pub(crate) fn neighbour<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
-    let at = all.iter().position(|one| *one == now).unwrap_or(0);
+    let at = all.iter().position(|choice| *choice == now).unwrap_or(0);
     all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
 }
 

@@ -25,12 +25,12 @@ macro_rules! named {
 
             /// Finds the variant of this name.
             pub(crate) fn from_name(name: &str) -> Option<Self> {
-                Self::ALL.iter().copied().find(|one| one.name() == name)
+                Self::ALL.iter().copied().find(|variant| variant.name() == name)
             }
 
             /// Iterates over the names of all variants.
             pub fn names() -> impl Iterator<Item = &'static str> {
-                Self::ALL.iter().map(|one| one.name())
+                Self::ALL.iter().map(|variant| variant.name())
             }
         }
 

@@ -69,9 +69,9 @@ pub(super) async fn findings(
         let goal = Goal::Pins { group: group.clone(), text, set };
         let draft = session.cluster.draft(&goal, &PlanOptions::default(), world, facts).await?;
         // The plan's copy of a finding may have a longer hint, which says how to override it.
-        let is_known = |one: &Finding| {
-            one.guess.is_some()
-                && findings.iter().any(|known| (&known.code, &known.message) == (&one.code, &one.message))
+        let is_known = |finding: &Finding| {
+            finding.guess.is_some()
+                && findings.iter().any(|known| (&known.code, &known.message) == (&finding.code, &finding.message))
         };
         let mut planned = draft.plan.findings;
         planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));
@@ -97,7 +97,9 @@ pub(super) fn report(
 ) -> Exit {
     let mut exit = Exit::Done;
     // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
-    for finding in findings.iter_mut().filter(|one| one.severity == Severity::Error || one.is(Code::ContractBroken)) {
+    for finding in
+        findings.iter_mut().filter(|finding| finding.severity == Severity::Error || finding.is(Code::ContractBroken))
+    {
         if allow.iter().any(|code| finding.is(*code)) {
             finding.severity = Severity::Warning;
             finding.guess = Some(Guess::Allowed);

@@ -53,8 +53,9 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
 /// Returns the stack of exactly this name, which need not exist.
 pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
     let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
-    let is_letter = |one: char| one.is_ascii_alphanumeric();
-    if !name.starts_with(is_letter) || !name.chars().all(|one| is_letter(one) || "-_.".contains(one)) {
+    let is_letter = |character: char| character.is_ascii_alphanumeric();
+    if !name.starts_with(is_letter) || !name.chars().all(|character| is_letter(character) || "-_.".contains(character))
+    {
         return Err(usage(
             format!("`{name}` cannot be the name of a stack"),
             "use the name that `docker stack deploy` gets; is a variable not set?",
@@ -162,9 +163,9 @@ pub async fn check(
     };
     let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
     let mut images = check::stack_file::images(&group.name, &text, &variables).map_err(|why| unusable(file, why))?;
-    images.retain(|one| {
+    images.retain(|file| {
         scope == Scope::Group
-            || world.members(&group).any(|service| service.name == one.service && scope.holds(service))
+            || world.members(&group).any(|service| service.name == file.service && scope.holds(service))
     });
     if images.is_empty() {
         return Err(usage(
@@ -179,21 +180,21 @@ pub async fn check(
     session.cluster.learn_all(&mut facts, |facts| check::stack_file::queries(&images, facts)).await;
     let mut found = Vec::from_iter(similar_stack(&group, &images, &world));
     // Docker takes `latest` for an image without a tag.
-    let texts: Vec<String> = images.iter().map(|one| one.image.with_tag()).collect();
+    let texts: Vec<String> = images.iter().map(|file| file.image.with_tag()).collect();
     let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
     if let Goal::Pins { text, set, .. } = updates::pinning(&world, &group, &in_force, as_pins) {
         let edited = EditedPinDoc { text, set, remarks: Vec::new() };
         let all = findings(&session, &mut world, &mut facts, &group, edited).await?.into_iter();
-        let names: BTreeSet<&String> = images.iter().map(|one| &one.service).collect();
+        let names: BTreeSet<&String> = images.iter().map(|file| &file.service).collect();
         let is_meant = |services: &[String]| services.is_empty() || services.iter().any(|name| names.contains(name));
-        found.extend(all.filter(|one| !one.is(Code::WillBeOverwritten) && is_meant(&one.services)));
+        found.extend(all.filter(|finding| !finding.is(Code::WillBeOverwritten) && is_meant(&finding.services)));
     }
     // This comes last, because it uses the build times that the checks of pins have read.
     found.extend(check::stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
-    if images.iter().any(|one| world.service_named(&one.service).is_none()) && !is_standard_stream(file) {
+    if images.iter().any(|file| world.service_named(&file.service).is_none()) && !is_standard_stream(file) {
         found.extend(Box::pin(new_databases(&session, &world, &group, file, env_files)).await.unwrap_or_default());
     }
-    let images: Vec<_> = images.into_iter().map(|one| one.image).collect();
+    let images: Vec<_> = images.into_iter().map(|file| file.image).collect();
     let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();
     let checked = Checked { what: counted(images.len(), "image"), trust };
     warn_of_idle_rules(&session, &world, images);

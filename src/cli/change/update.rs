@@ -42,8 +42,8 @@ pub(super) async fn plan(
         let goal = updates::pinning(world, group, &in_force, images);
         let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
         // A moved tag, or one without a version, shows only in the image that it changes the data.
-        let is_risk = |one: &&Finding| {
-            [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| one.is(code))
+        let is_risk = |finding: &&Finding| {
+            [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
         };
         let before = remarks.len();
         for row in &mut rows {

@@ -20,7 +20,7 @@ use crate::cli::args::SharedApplyArgs;
 use crate::cli::{Exit, Failure};
 
 /// The time that a protected cluster has to say whether it is the one to be changed.
-const PATIENCE: Duration = Duration::from_secs(3);
+const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns what the flags agree to.
 pub fn consent(how: &SharedApplyArgs) -> Consent {
@@ -120,7 +120,8 @@ async fn guard_before_write(session: &Session) -> Result<(WriteProtection, Strin
 async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, String), DockerError> {
     let settings = &session.config.settings;
     let mut found = (session.guard, session.name.clone());
-    let configured = settings.clusters.iter().map(|one| (ClusterChoice::configured(one), one.swarm.as_ref()));
+    let configured =
+        settings.clusters.iter().map(|cluster| (ClusterChoice::configured(cluster), cluster.swarm.as_ref()));
     let is_other = |context: &ClusterChoice| tables(settings, "", &context.addresses()).is_empty();
     let contexts = contexts().into_iter().filter(|context| !context.addresses().is_empty() && is_other(context));
     let stricter = |(choice, swarm): (ClusterChoice, _)| {
@@ -155,7 +156,7 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
 /// Asks a cluster for the id of its swarm; `None` if no manager says it.
 async fn swarm_of(choice: &ClusterChoice) -> Option<String> {
     let Ok(ClusterReach::Endpoint(endpoint)) = &choice.reach else { return None };
-    let info = tokio::time::timeout(PATIENCE, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
+    let info = tokio::time::timeout(IDENTITY_TIMEOUT, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
     // A manager without a leader does not name its swarm.
     Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
 }

@@ -148,7 +148,7 @@ fn unusable(fault: &DockerError) -> Failure {
 /// Finds a cluster by its name: a Docker context, or a cluster of the configuration.
 fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
     let context = ClusterEndpoint::of_context(name);
-    let Some(table) = settings.clusters.iter().find(|one| one.name == name) else {
+    let Some(table) = settings.clusters.iter().find(|cluster| cluster.name == name) else {
         return Ok(ClusterChoice::new(name, context));
     };
     let configured = ClusterChoice::configured(table);
@@ -169,7 +169,7 @@ fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
 /// If a name means two clusters, or no cluster is known.
 pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterChoice>, Failure> {
     if common.host.is_some() {
-        return one(common, settings).map(|one| vec![one]);
+        return one(common, settings).map(|cluster| vec![cluster]);
     }
     if !common.context.is_empty() {
         let all = common.context.iter().map(|name| named(name, settings)).collect::<Result<Vec<_>, _>>()?;
@@ -242,7 +242,7 @@ fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
 /// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
 /// engine that flags and environment select.
 pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
-    let configured = settings.clusters.iter().map(|one| one.name.clone());
+    let configured = settings.clusters.iter().map(|cluster| cluster.name.clone());
     let contexts = EndpointInputs::from_env(None, None).contexts().names;
     let selected = one(common, settings).ok().map(|choice| choice.name);
     configured.chain(contexts).chain(selected).collect::<BTreeSet<_>>().into_iter().collect()
@@ -280,7 +280,7 @@ pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only
 /// Returns the tables of the configuration for a cluster, that of its name first.
 pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
     let has_address =
-        |one: &&ClusterSettings| ClusterEndpoint::configured(one).is_ok_and(|known| known.has_any(addresses));
-    let named = settings.clusters.iter().filter(|one| one.name == name);
-    named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
+        |cluster: &&ClusterSettings| ClusterEndpoint::configured(cluster).is_ok_and(|known| known.has_any(addresses));
+    let named = settings.clusters.iter().filter(|cluster| cluster.name == name);
+    named.chain(settings.clusters.iter().filter(|cluster| cluster.name != name).filter(has_address)).collect()
 }

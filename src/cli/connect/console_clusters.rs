@@ -51,7 +51,7 @@ impl Session {
         for choice in clusters::of_console(common, &self.config.settings) {
             let addresses = choice.addresses();
             let ClusterChoice { name, reach, is_unnamed } = choice;
-            let settings = self.config.settings.clusters.iter().find(|one| !is_unnamed && one.name == name);
+            let settings = self.config.settings.clusters.iter().find(|cluster| !is_unnamed && cluster.name == name);
             let guard = guard_of(&self.config.settings, &name, &addresses, read_only);
             let docker = match reach {
                 Ok(ClusterReach::Endpoint(endpoint)) => endpoint.connect(guard == WriteProtection::ReadOnly),
@@ -66,7 +66,8 @@ impl Session {
                 }
             };
             // The cluster of the command line may be one of these: then the file's name and guard apply to it.
-            let known = clusters.iter_mut().find(|one| addresses.contains(&canonical(&one.cluster.docker.address())));
+            let known =
+                clusters.iter_mut().find(|cluster| addresses.contains(&canonical(&cluster.cluster.docker.address())));
             if let Some(known) = known {
                 if settings.is_some() {
                     (known.name, known.guard) = (name, guard.max(known.guard));

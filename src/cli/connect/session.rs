@@ -51,7 +51,8 @@ impl CliContext {
     pub fn warn_of_mistakes(&self, config: &Configuration) {
         self.warn_of_lock(config);
         if self.choice.is_none() {
-            for warning in config.warnings.iter().filter(|one| Some(*one) != config.settings.locked_by.as_ref()) {
+            for warning in config.warnings.iter().filter(|warning| Some(*warning) != config.settings.locked_by.as_ref())
+            {
                 self.out.warn(&warning.to_string().replace('\n', "; "), "");
             }
         }

@@ -54,7 +54,7 @@ pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> 
     } else {
         text(&cli.out, subject, &all);
     }
-    let exit = |one: &ClusterSearch| one.found.as_ref().map_or_else(|failure| failure.exit, |_| Exit::Done);
+    let exit = |search: &ClusterSearch| search.found.as_ref().map_or_else(|failure| failure.exit, |_| Exit::Done);
     Ok(exit_of(all.iter().map(exit)))
 }
 
@@ -125,7 +125,7 @@ fn to_wire(one: &ClusterSearch) -> SearchedCluster {
 fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
     let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Image)];
     let mut table = Table::new(0, &columns);
-    for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
+    for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
         for found in &result.found {
             let cluster = if all.len() > 1 { cluster } else { "" };
             table.row([cluster, &found.service, found.state.label(), &out.image(&found.image)]);
@@ -146,9 +146,9 @@ fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
             document.paragraph(Tone::Warning.of("! "), text);
         }
     }
-    let answered = || all.iter().filter_map(|one| one.found.as_ref().ok());
-    let similar: BTreeSet<&str> = answered().flat_map(|one| &one.similar).map(String::as_str).collect();
-    if answered().any(|one| !one.found.is_empty()) || similar.is_empty() {
+    let answered = || all.iter().filter_map(|search| search.found.as_ref().ok());
+    let similar: BTreeSet<&str> = answered().flat_map(|result| &result.similar).map(String::as_str).collect();
+    if answered().any(|result| !result.found.is_empty()) || similar.is_empty() {
         document.title(&summary(subject, all));
     } else {
         // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
@@ -161,8 +161,8 @@ fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
 
 /// Sums the search up: in how many clusters the image runs, and where that is not known.
 fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
-    let has = |result: &SearchResult, state| result.found.iter().any(|one| one.state == state);
-    let answered: Vec<&SearchResult> = all.iter().filter_map(|one| one.found.as_ref().ok()).collect();
+    let has = |result: &SearchResult, state| result.found.iter().any(|found| found.state == state);
+    let answered: Vec<&SearchResult> = all.iter().filter_map(|search| search.found.as_ref().ok()).collect();
     let (with, without): (Vec<&SearchResult>, _) =
         answered.iter().partition(|result| has(result, ImageUseState::Running));
     let mut parts = vec![format!("{subject}: runs in {} of {}", with.len(), counted(all.len(), "cluster"))];
@@ -170,11 +170,12 @@ fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
     if idle > 0 {
         parts.push(format!("set in {} more, where no task runs it", counted(idle, "cluster")));
     }
-    let open = answered.iter().flat_map(|result| &result.undecided).filter(|one| !one.is_earlier).count();
+    let open = answered.iter().flat_map(|result| &result.undecided).filter(|undecided| !undecided.is_earlier).count();
     if open > 0 {
         parts.push(format!("not known for {}", counted(open, "service")));
     }
-    let holes: Vec<&str> = all.iter().filter(|one| one.found.is_err()).map(|one| one.name.as_str()).collect();
+    let holes: Vec<&str> =
+        all.iter().filter(|search| search.found.is_err()).map(|search| search.name.as_str()).collect();
     if !holes.is_empty() {
         parts.push(format!("no answer from {}", holes.join(", ")));
     }
@@ -186,7 +187,7 @@ fn details(found: &ImageUse) -> String {
     let is_earlier = found.state == ImageUseState::Earlier;
     let mut parts = Vec::new();
     if let Some(at) = found.since {
-        let least = if found.is_least { " or earlier" } else { "" };
+        let least = if found.or_earlier { " or earlier" } else { "" };
         parts.push(format!(
             "{} {} {}{least}",
             if is_earlier { "until" } else { "since" },
@@ -218,7 +219,7 @@ fn details(found: &ImageUse) -> String {
 /// Adds the services whose image could not be compared, by reason.
 fn undecided(document: &mut Document, all: &[ClusterSearch]) {
     let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
-    for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
+    for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
         for one in &result.undecided {
             let service = if all.len() > 1 { format!("{cluster}/{}", one.service) } else { one.service.clone() };
             reasons.entry((one.is_earlier, &one.reason)).or_default().insert(service);

@@ -29,10 +29,11 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         return Err(trouble(message, why.hint(&image.host)));
     }
     // The answer about the first tags says whether the registry counts pulls.
-    let first: Vec<String> = tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|one| one.tag).collect();
+    let first: Vec<String> =
+        tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|candidate| candidate.tag).collect();
     cluster
         .learn_all(&mut facts, |facts| {
-            queries(tags_of(image, facts).into_iter().filter(|one| first.contains(&one.tag)), facts)
+            queries(tags_of(image, facts).into_iter().filter(|candidate| first.contains(&candidate.tag)), facts)
         })
         .await;
     let is_spared = facts.counts_pulls(&image.text) && !asked.details;
@@ -49,7 +50,7 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
     if asked.json {
-        let tag = |one: &TagCandidate| json!({ "tag": one.tag, "created": one.created(), "digest": one.digest, "also": one.also });
+        let tag = |candidate: &TagCandidate| json!({ "tag": candidate.tag, "created": candidate.created(), "digest": candidate.digest, "also": candidate.also });
         let tags: Vec<_> = all.iter().map(tag).collect();
         session.out.json(&json!({ "repository": image.repository(), "tags": tags, "is_complete": !is_cut }));
     } else {
@@ -99,8 +100,8 @@ fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
 
 /// Returns the queries about tags whose answers are missing.
 fn queries(tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
-    tags.filter_map(|one| match one.by_digest() {
-        None if !facts.image(&one.text).answered() => Some(FactQuery::Image(one.text)),
+    tags.filter_map(|candidate| match candidate.by_digest() {
+        None if !facts.image(&candidate.text).answered() => Some(FactQuery::Image(candidate.text)),
         Some(text) if !facts.image_info(&text).answered() => Some(FactQuery::ImageInfo(text)),
         _ => None,
     })

@@ -19,7 +19,7 @@ pub const INDENT: usize = 2;
 
 /// Reads what the diagnoses of the chosen services in trouble need.
 pub async fn read(session: &Session, world: &mut World, is_chosen: impl Fn(&Service) -> bool) -> Facts {
-    let chosen = world.afflicted().filter(|service| is_chosen(service) && world.state(&service.id).is_trouble());
+    let chosen = world.failing().filter(|service| is_chosen(service) && world.state(&service.id).is_trouble());
     let (ids, mut facts): (Vec<ServiceId>, _) = (chosen.map(|service| service.id.clone()).collect(), Facts::default());
     session.cluster.learn_causes(&ids, world, &mut facts).await;
     facts

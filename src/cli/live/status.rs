@@ -107,7 +107,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     let mut conditions = Vec::new();
     for node in nodes {
         let own = found.remove(&node.id).unwrap_or_default();
-        conditions.extend(own.iter().map(|one| clean(&format!("{}: {}", node.hostname, one.describe(read_at)))));
+        conditions
+            .extend(own.iter().map(|condition| clean(&format!("{}: {}", node.hostname, condition.describe(read_at)))));
         let diagnosis = diagnose_node(&world, &facts, node).map(|found| diagnoses::in_cluster(&session, found));
         conditions.extend(diagnosis.as_ref().map(|found| format!("{}: {}", node.hostname, blame(&found.victims))));
         status.nodes.push(StatusNode {

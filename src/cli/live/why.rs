@@ -53,7 +53,8 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let is_named = scope != Scope::Group || world.members(&group).count() == 1;
     databases::read(&session, &mut world, |other| *other == group, Effort::Watch).await?;
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
-    let meant: Vec<_> = world.members(&group).filter(|one| is_meant(one)).map(|one| one.id.clone()).collect();
+    let meant: Vec<_> =
+        world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
     let facts = if is_named {
         diagnoses::read_named(&session, &mut world, &meant).await
     } else {
@@ -62,15 +63,17 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     session.cluster.learn_concerns(&meant, &mut world).await;
     let query = measure::query_for_limits(&session, &world, &meant);
     measure::read(&session, &mut world, &query, all_nodes).await?;
-    let mut services: Vec<Service> = world.members(&group).filter(|one| is_meant(one)).cloned().collect();
-    services.retain(|one| {
+    let mut services: Vec<Service> = world.members(&group).filter(|service| is_meant(service)).cloned().collect();
+    services.retain(|service| {
         is_named
-            || !concerns::of(&world, one).is_empty()
-            || waits_for_placement(&world, &one.id)
-            || health_check::suspect(&world, one).is_some()
-            || diagnoses::of(&session, &world, &facts, one).is_some()
+            || !concerns::of(&world, service).is_empty()
+            || waits_for_placement(&world, &service.id)
+            || health_check::suspect(&world, service).is_some()
+            || diagnoses::of(&session, &world, &facts, service).is_some()
     });
-    services.sort_by_key(|one| (!causes(&world).roots.contains_key(&one.id), !world.state(&one.id).is_trouble()));
+    services.sort_by_key(|service| {
+        (!causes(&world).roots.contains_key(&service.id), !world.state(&service.id).is_trouble())
+    });
     for service in
         services.iter().filter(|service| waits_for_placement(&world, &service.id)).cloned().collect::<Vec<_>>()
     {

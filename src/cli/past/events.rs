@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::history::{TimelineEntry, incident_timeline, since};
+use pinnace_core::history::{HistoryEntry, incident_entries, since};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::logs::parse_since;
@@ -12,7 +12,7 @@ use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_core::world::{ConnectionState, Observation, World, selector};
 use pinnace_engine::private_files::check_room;
 
-use super::history::read_timeline;
+use super::history::read_entries;
 use super::history_text;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
@@ -33,14 +33,14 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
-    read_timeline(&session, &mut world, None).await?;
+    read_entries(&session, &mut world, None).await?;
     let only = args.target.as_deref().map(|name| selector::subject(&world, name)).transpose()?;
     if args.follow {
         // The time that nobody watched ends here, and not with each look at it.
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
-    let mut printer = TimelinePrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
+    let mut printer = EventPrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
     printer.print(&world, |entry| until.is_none() || entry.at() <= until);
     if args.follow && !printer.is_closed {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
@@ -60,7 +60,7 @@ pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
         return Ok(refusal.report(&session.out));
     }
     let since = Some(session.cluster.docker.clock().now());
-    let printer = TimelinePrinter { out: session.out.clone(), json, since, ..Default::default() };
+    let printer = EventPrinter { out: session.out.clone(), json, since, ..Default::default() };
     // The recording is still of use when the reader of the output has gone.
     follow(session, printer, |printer| !printer.out.has_failed()).await
 }
@@ -68,8 +68,8 @@ pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
 /// Records what happens, and prints each new entry of the timeline, for as long as `goes_on`.
 async fn follow(
     session: Session,
-    mut printer: TimelinePrinter,
-    goes_on: fn(&TimelinePrinter) -> bool,
+    mut printer: EventPrinter,
+    goes_on: fn(&EventPrinter) -> bool,
 ) -> Result<Exit, Failure> {
     if session.own_guard().read_only().is_none()
         && let Some(folder) = &session.state
@@ -104,7 +104,7 @@ async fn follow(
 
 /// The printer of a timeline: each entry once.
 #[derive(Default)]
-struct TimelinePrinter {
+struct EventPrinter {
     out: Out,
     json: bool,
     /// The group, member or service to print; `None` for all.
@@ -115,12 +115,12 @@ struct TimelinePrinter {
     is_closed: bool,
 }
 
-impl TimelinePrinter {
+impl EventPrinter {
     /// Prints the wanted entries that were not printed yet, the newest last.
-    fn print(&mut self, world: &World, is_wanted: impl Fn(&TimelineEntry<'_>) -> bool) {
+    fn print(&mut self, world: &World, is_wanted: impl Fn(&HistoryEntry<'_>) -> bool) {
         let scope = self.only.as_ref().map(|(group, scope)| (group, scope));
         let offset = offset();
-        let entries = since(world, incident_timeline(world, scope), self.since);
+        let entries = since(world, incident_entries(world, scope), self.since);
         for entry in entries.iter().rev().filter(|entry| is_wanted(entry)) {
             let event = TimelineEvent::from(entry);
             let when = event.at.map(|at| format!("{} {}", at.date(offset), at.clock(offset))).unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use pinnace_core::history::{TimelineEntry, external_event_queries, external_events, timeline};
+use pinnace_core::history::{HistoryEntry, external_event_queries, external_events, history_entries};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::GroupHistory;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
@@ -32,7 +32,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     session.need_journal(&mut world).await?;
     let only = what.map(|name| selector::subject(&world, name)).transpose()?;
     let scope = only.as_ref().map(|(group, scope)| (group, scope));
-    read_timeline(&session, &mut world, scope).await?;
+    read_entries(&session, &mut world, scope).await?;
     let mut external = Vec::new();
     if let Some((group, scope)) = scope {
         let wants = [FactQuery::ExternalDeploys(group.clone())].into();
@@ -51,13 +51,13 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         None => Candidates::default(),
     };
     let here = local_changes(&session, &world, only.as_ref()).await;
-    let entries = timeline(&world, scope);
+    let entries = history_entries(&world, scope);
     let events = entries.iter().filter_map(|entry| match entry {
-        TimelineEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),
-        TimelineEntry::Change(_) | TimelineEntry::Gap(_) => None,
+        HistoryEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),
+        HistoryEntry::Change(_) | HistoryEntry::Gap(_) => None,
     });
     let view = HistoryOutput {
-        changes: entries.iter().filter_map(TimelineEntry::change).map(change).collect(),
+        changes: entries.iter().filter_map(HistoryEntry::change).map(change).collect(),
         events: events.collect(),
         local_only: here,
         external,
@@ -77,13 +77,13 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
 
 /// Reads the records of the changes in a scope, and adds what happened without pinnace: what this machine saw earlier, and
 /// what the swarm shows now, which is logged unless nothing may be written.
-pub async fn read_timeline(
+pub async fn read_entries(
     session: &Session,
     world: &mut World,
     scope: Option<(&GroupKey, &Scope)>,
 ) -> Result<(), Failure> {
-    let entries = timeline(world, scope);
-    let unread = entries.iter().filter_map(TimelineEntry::change).filter(|change| change.record.is_none());
+    let entries = history_entries(world, scope);
+    let unread = entries.iter().filter_map(HistoryEntry::change).filter(|change| change.record.is_none());
     let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
     let missing = records.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect();
     session.cluster.learn(&missing, world, &mut Facts::default()).await?;

@@ -1,6 +1,6 @@
 //! Lays out the changes of `pinnace history`, a row each.
 
-use pinnace_core::history::TimelineEntry;
+use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::apart;
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
@@ -19,7 +19,7 @@ const COLUMNS: [(&str, Fit); 4] =
 pub(super) fn add(
     document: &mut Document,
     session: &Session,
-    entries: &[TimelineEntry<'_>],
+    entries: &[HistoryEntry<'_>],
     view: &HistoryOutput,
     names_groups: bool,
 ) {

@@ -137,7 +137,7 @@ pub fn to_wire(group: &GroupKey, sighting: &ExternalDeploy) -> ExternalDeployEnt
         service: sighting.service.clone(),
         member: sighting.member.clone(),
         node: sighting.node.clone(),
-        image: sighting.places.image.clone(),
+        image: sighting.editable_fields.image.clone(),
         digest: sighting.digest.clone(),
         at: sighting.at,
         by: sighting.by.clone(),

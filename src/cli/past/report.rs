@@ -11,7 +11,7 @@ use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::world::{World, selector};
 
-use super::history::read_timeline;
+use super::history::read_entries;
 use crate::cli::args::ReportArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::live::{databases, diagnoses, measure, node_conditions, returned};
@@ -36,7 +36,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
     databases::read(&session, &mut world, is_meant, pinnace_core::swarm::databases::Effort::Watch).await?;
-    read_timeline(&session, &mut world, only).await?;
+    read_entries(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;
     let facts = diagnoses::read(&session, &mut world, |service| is_meant(&GroupKey::of(service))).await;

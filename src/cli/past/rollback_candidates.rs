@@ -51,12 +51,12 @@ impl Candidates {
         for most in [FEW_PULLS, LOOKED_UP] {
             let asked = |facts: &Facts| {
                 let rows = list(world, facts).into_iter().take(most).enumerate();
-                let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.places.image));
+                let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.editable_fields.image));
                 // Commits that it never had are shown only with all details, and are not worth a pull.
-                let is_wanted = |one: &RollbackCandidate| {
-                    let is_commit = ImageRef::parse(&one.places.image)
+                let is_wanted = |candidate: &RollbackCandidate| {
+                    let is_commit = ImageRef::parse(&candidate.editable_fields.image)
                         .is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
-                    one.source != CandidateSource::Registry || !is_commit
+                    candidate.source != CandidateSource::Registry || !is_commit
                 };
                 rows.filter(|(_, one)| is_wanted(one)).flat_map(|(_, one)| wants_of(&one, facts)).collect()
             };
@@ -66,12 +66,12 @@ impl Candidates {
             session.cluster.learn_all(&mut facts, |facts| date_queries(&service, facts)).await;
         }
         let images = list(world, &facts);
-        let builds = builds_apart(images.iter().map(|one| one.places.image.as_str()), &facts);
+        let builds = builds_apart(images.iter().map(|candidate| candidate.editable_fields.image.as_str()), &facts);
         Ok(Self { images, rows: revision_list(world, &service, &facts, now), facts, builds })
     }
 
     pub fn images(&self) -> Vec<HistoryCandidate> {
-        self.images.iter().map(|one| self.image(one)).collect()
+        self.images.iter().map(|candidate| self.image(candidate)).collect()
     }
 
     pub fn revisions(&self) -> Vec<HistoryRevision> {
@@ -79,7 +79,7 @@ impl Candidates {
             let ListedRevision { id, difference, has_other_parts } = row.copy.revision()?.clone();
             Some(HistoryRevision {
                 id,
-                image: SpecImage::new(&row.places.image),
+                image: SpecImage::new(&row.editable_fields.image),
                 is_now: row.is_now,
                 last: row.last,
                 result: row.fared.label().to_owned(),
@@ -142,11 +142,11 @@ impl Candidates {
     }
 
     fn image(&self, one: &RollbackCandidate) -> HistoryCandidate {
-        let pullable = Pullable::of(&self.facts, &one.places.image);
+        let pullable = Pullable::of(&self.facts, &one.editable_fields.image);
         let build = one.build(&self.builds);
-        let tag = ImageRef::parse(&one.places.image).ok().and_then(|image| image.tag).unwrap_or_default();
+        let tag = ImageRef::parse(&one.editable_fields.image).ok().and_then(|image| image.tag).unwrap_or_default();
         HistoryCandidate {
-            image: SpecImage::new(&one.places.image),
+            image: SpecImage::new(&one.editable_fields.image),
             is_now: one.is_now,
             last: one.last,
             result: one.fared.label().to_owned(),
@@ -162,10 +162,12 @@ impl Candidates {
 
     /// Adds the digest where the tag does not tell two builds apart.
     fn name(&self, row: &RollbackCandidate, session: &Session) -> String {
-        let image = &row.places.image;
+        let image = &row.editable_fields.image;
         let name = short_named(image);
-        let is_shared =
-            self.rows.iter().any(|other| other.places.image != *image && short_named(&other.places.image) == name);
+        let is_shared = self
+            .rows
+            .iter()
+            .any(|other| other.editable_fields.image != *image && short_named(&other.editable_fields.image) == name);
         match digest_of(image) {
             _ if session.is_verbose || session.out.naming() == Naming::Full => out::short(image),
             Some(digest) if is_shared => format!("{name}@{}", digest.short()),
@@ -176,10 +178,10 @@ impl Candidates {
     fn notes(&self, row: &RollbackCandidate, is_verbose: bool) -> String {
         let candidate = self.image(row);
         let mut notes = Vec::new();
-        if candidate.image.digest.is_none() && Digest::parse(&row.places.image).is_none() {
+        if candidate.image.digest.is_none() && Digest::parse(&row.editable_fields.image).is_none() {
             notes.push("tag only".to_owned());
         }
-        if is_verbose || Pullable::of(&self.facts, &row.places.image) == Pullable::Gone {
+        if is_verbose || Pullable::of(&self.facts, &row.editable_fields.image) == Pullable::Gone {
             notes.push(format!("registry: {}", candidate.available));
         }
         if is_verbose && !candidate.nodes.is_empty() {
@@ -188,7 +190,8 @@ impl Candidates {
         if is_verbose {
             notes.push(format!("origin: {}", candidate.change.as_deref().unwrap_or(&candidate.source)));
         }
-        let has_revisions = self.rows.iter().any(|row| row.copy.revision().is_some_and(|one| one.has_other_parts));
+        let has_revisions =
+            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
         if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.has_other_parts) {
             notes.push(row.copy.describe().to_owned());
         }

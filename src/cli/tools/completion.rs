@@ -20,7 +20,7 @@ use crate::cli::{Exit, Failure, Out, usage};
 /// The environment variable by which the shell asks for completions.
 const VARIABLE: &str = "PINNACE_COMPLETE";
 /// The time after which an engine that does not answer is left out: the shell waits meanwhile.
-const PATIENCE: Duration = Duration::from_secs(1);
+const ENGINE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The ids of the arguments that name a group, a member or a service.
 const TARGETS: [&str; 5] = ["group", "target", "service", "what", "replicas"];
@@ -101,7 +101,7 @@ fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> V
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
         runtime.block_on(async {
             let docker = ClusterEndpoint::from(endpoint).connect(true).ok()?;
-            tokio::time::timeout(PATIENCE, names(docker)).await.ok()?
+            tokio::time::timeout(ENGINE_TIMEOUT, names(docker)).await.ok()?
         })
     };
     let candidate =

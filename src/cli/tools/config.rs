@@ -47,9 +47,9 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
 pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     let file = config_file(&cli.common).ok_or_else(no_home)?;
-    let endpoint = |one: &ClusterSettings| {
-        let fault = ClusterEndpoint::configured(one).err()?;
-        Some((format!("cluster {} cannot be used: {fault}", clean(&one.name)), fault.hint()))
+    let endpoint = |cluster: &ClusterSettings| {
+        let fault = ClusterEndpoint::configured(cluster).err()?;
+        Some((format!("cluster {} cannot be used: {fault}", clean(&cluster.name)), fault.hint()))
     };
     let mut unusable: Vec<(String, String)> = config.settings.clusters.iter().filter_map(endpoint).collect();
     if let Err(why) = versions(&config.settings.manifest, Some(&file), CacheFolder::default()).check_file() {

@@ -80,7 +80,7 @@ fn spec(name: &str, image: &str) -> serde_json::Value {
 
 /// Returns the image of a healthy service in the lab.
 async fn good_image(docker: &Docker) -> String {
-    docker.service("shop_api").await.unwrap().places.image
+    docker.service("shop_api").await.unwrap().editable_fields.image
 }
 
 async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
@@ -95,8 +95,8 @@ async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
 }
 
 /// Returns the fields that determine what ran, without the update policy.
-fn ran(places: &EditableFields) -> EditableFields {
-    EditableFields { update: None, ..places.clone() }
+fn ran(editable_fields: &EditableFields) -> EditableFields {
+    EditableFields { update: None, ..editable_fields.clone() }
 }
 
 #[tokio::test]
@@ -132,7 +132,7 @@ async fn tasks_match_the_templates_they_were_made_from() {
     for service in services.iter().filter(|service| service.previous.is_none() && is_seed(&service.name)) {
         for task in docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await.unwrap() {
             assert_eq!(task.rest.as_deref(), Some(&service.template), "{}", service.name);
-            assert_eq!(*task.places, ran(&service.places), "{}", service.name);
+            assert_eq!(*task.editable_fields, ran(&service.editable_fields), "{}", service.name);
             compared.insert(service.name.clone());
         }
     }
@@ -153,13 +153,13 @@ async fn a_change_and_its_way_back() {
     // The engine moves the index when it allocates the service, which is before its task can run.
     until("a task", async || lab.engine(1).running(&name).pop()).await;
     let revision = one.get_for_update(&name.as_str().into()).await.unwrap();
-    let places = revision.service.places.clone();
-    assert_eq!(places.platforms.path, "/TaskTemplate/Placement");
+    let editable_fields = revision.service.editable_fields.clone();
+    assert_eq!(editable_fields.platforms.path, "/TaskTemplate/Placement");
     let platforms = json!({"Platforms": [{"Architecture": "amd64", "OS": "linux"}]});
     let edit = |path: &str, before, after| SpecEdit { path: path.to_owned(), before, after: Some(after), kept: false };
     let edits = [
         edit("/TaskTemplate/Placement", None, platforms),
-        edit("/TaskTemplate/ForceUpdate", places.force.value.clone(), json!(7)),
+        edit("/TaskTemplate/ForceUpdate", editable_fields.force.value.clone(), json!(7)),
     ];
     assert_eq!(revision.edit_state(&edits), SpecEditState::Before);
     one.post(&revision, &edits, Direction::Forward, &UpdateCredentials::Stored).await.unwrap();
@@ -174,7 +174,7 @@ async fn a_change_and_its_way_back() {
     })
     .await;
     assert_eq!(there.service.rest, revision.service.rest);
-    assert_eq!(there.service.previous, Some(ran(&places)));
+    assert_eq!(there.service.previous, Some(ran(&editable_fields)));
     until("the rollout", async || {
         let service = other.services(Some(std::slice::from_ref(&made.id.as_str().into()))).await.ok()?.pop()?;
         (service.update?.state.as_str() == "completed").then_some(())

@@ -254,7 +254,7 @@ fn what_was_seen() {
     let record: ChangeRecord = serde_json::from_value(written.data).unwrap();
     let [one] = &sightings(&record)[..] else { panic!("one service") };
     assert_eq!((one.member.as_str(), one.by.as_str(), one.digest.as_ref()), ("n1", "cron on host-1", None));
-    assert_eq!(one.places.image, "ghcr.io/pgedge/pgedge-postgres:18.3-spock5.0.6-standard-1");
+    assert_eq!(one.editable_fields.image, "ghcr.io/pgedge/pgedge-postgres:18.3-spock5.0.6-standard-1");
 }
 
 #[tokio::test]

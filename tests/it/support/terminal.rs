@@ -16,7 +16,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 pub const SMUDGE: &str = "¤";
 
 /// The least time for which anything is awaited. Only failures reach it: how soon a screen follows is for `tests/bench`.
-const PATIENCE: Duration = Duration::from_secs(60);
+const LEAST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A program in a terminal.
 pub struct Terminal {
@@ -187,7 +187,7 @@ impl Terminal {
 
     /// Waits until the screen is as wanted; panics with the screen after the timeout.
     pub fn wait(&mut self, what: &str, within: Duration, wanted: impl Fn(&str) -> bool) -> Duration {
-        let limit = within.max(PATIENCE);
+        let limit = within.max(LEAST_TIMEOUT);
         let began = Instant::now();
         loop {
             let text = self.text();
@@ -241,7 +241,7 @@ impl Terminal {
 
     /// Waits until the program ends; returns its exit code.
     pub fn end(&mut self, within: Duration) -> u32 {
-        let limit = within.max(PATIENCE);
+        let limit = within.max(LEAST_TIMEOUT);
         let began = Instant::now();
         loop {
             if let Some(status) = self.child.try_wait().unwrap() {

@@ -44,7 +44,7 @@ impl UnevenSpread {
             let is_short = |node: &&&Node| {
                 loads.tasks(node, service) + 2 <= most
                     && !failed_last_on(world, service, node)
-                    && loads.refusal(node, service, &service.places, OwnTasks::Stay).is_none()
+                    && loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay).is_none()
             };
             let short: Vec<String> = nodes.iter().filter(is_short).map(|node| clean(&node.hostname)).collect();
             if !short.is_empty() {

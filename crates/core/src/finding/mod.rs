@@ -141,7 +141,7 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
             None => all.push(Merged::new(finding)),
         }
     }
-    let mut all: Vec<Finding> = all.into_iter().map(|one| one.finding).collect();
+    let mut all: Vec<Finding> = all.into_iter().map(|placed| placed.finding).collect();
     all.sort_by(|a, b| {
         (a.severity, !a.leads(), &a.code, &a.subject).cmp(&(b.severity, !b.leads(), &b.code, &b.subject))
     });

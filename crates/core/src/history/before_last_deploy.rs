@@ -45,7 +45,7 @@ pub(crate) fn widen_to_last_deploy(past: &Past<'_>, search: TargetSearch) -> Tar
     }
     if let (Some(way), None) = (found, revision)
         && let Some(before) = before_last_deploy(past)
-        && same(&before.places.image, &way.places.image)
+        && same(&before.editable_fields.image, &way.editable_fields.image)
         && revisions_in(past).first().is_some_and(|present| present.has_other_parts(&before))
     {
         return TargetSearch::Found(Box::new(RollbackTarget { revision: Some(Box::new(before)), ..(**way).clone() }));

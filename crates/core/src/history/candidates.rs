@@ -25,7 +25,7 @@ const TAGS: usize = 50;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackCandidate {
     /// The values of the editable fields that a rollback restores.
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     /// The image's digest; `None` if only a tag is known.
     pub digest: Option<Digest>,
     pub source: CandidateSource,
@@ -104,7 +104,7 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
 /// Returns the queries for one candidate: the image's availability, and its build.
 pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
-    let Ok(image) = ImageRef::parse(&one.places.image) else { return wants };
+    let Ok(image) = ImageRef::parse(&one.editable_fields.image) else { return wants };
     if !facts.image(&image.text).answered() {
         wants.insert(FactQuery::Image(image.text.clone()));
     }
@@ -133,14 +133,14 @@ pub fn known(world: &World, service: &Service, now: Time) -> Vec<RollbackCandida
     let past = Past::of(world, service);
     let mut all = Vec::new();
     for deploy in past.images() {
-        let RollbackTarget { places, source, .. } = past.image_target(deploy);
+        let RollbackTarget { editable_fields, source, .. } = past.image_target(deploy);
         let is_now = deploy.until.is_none();
-        let places = if is_now { service.places.clone() } else { places };
+        let editable_fields = if is_now { service.editable_fields.clone() } else { editable_fields };
         all.push(RollbackCandidate {
             digest: digest_of(deploy.image),
             nodes: nodes_that_ran(world, &past.group, deploy.image),
             is_now,
-            ..RollbackCandidate::new(places, source, deploy.until.or(Some(now)), outcome(&past, deploy.image))
+            ..RollbackCandidate::new(editable_fields, source, deploy.until.or(Some(now)), outcome(&past, deploy.image))
         });
     }
     all.sort_by_key(|candidate| (!candidate.is_now, candidate.fared.rank()));
@@ -184,7 +184,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     let Ok(runs) = ImageRef::parse(service.image()) else { return Vec::new() };
     let Some(listed) = facts.tags(runs.repository()).known() else { return Vec::new() };
     // Only families that the service had are offered: no other major version and no other base system.
-    let had = known.iter().filter_map(|one| ImageRef::parse(&one.places.image).ok()?.tag);
+    let had = known.iter().filter_map(|candidate| ImageRef::parse(&candidate.editable_fields.image).ok()?.tag);
     let families: BTreeSet<String> = had.map(|tag| family(&tag)).collect();
     let form = CommitForm::of(runs.tag_or_latest(), &listed.names);
     let is_kin = |name: &&String| match &form {
@@ -205,22 +205,24 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     let row = |tag: tags::TagCandidate| {
         let image = ImageRef::parse(&tag.text).ok()?;
         let text = tag.digest.as_ref().map_or_else(|| image.text.clone(), |digest| image.pinned(digest));
-        let bare = |one: &RollbackCandidate| one.places.image.split('@').next() == Some(&image.text);
-        let is_known =
-            |one: &RollbackCandidate| if tag.digest.is_some() { same(&one.places.image, &text) } else { bare(one) };
+        let bare =
+            |candidate: &RollbackCandidate| candidate.editable_fields.image.split('@').next() == Some(&image.text);
+        let is_known = |candidate: &RollbackCandidate| {
+            if tag.digest.is_some() { same(&candidate.editable_fields.image, &text) } else { bare(candidate) }
+        };
         if known.iter().any(is_known) {
             return None;
         }
         let platforms = facts.image(&image.text).known().and_then(|fact| fact.platforms.as_deref());
-        let places = with_image(&service.places, &text, platforms);
+        let editable_fields = with_image(&service.editable_fields, &text, platforms);
         let candidate =
-            RollbackCandidate::new(places, CandidateSource::Registry, tag.created(), ImageRunOutcome::Never);
+            RollbackCandidate::new(editable_fields, CandidateSource::Registry, tag.created(), ImageRunOutcome::Never);
         Some(RollbackCandidate { digest: tag.digest, ..candidate })
     };
     // To roll back, an older version is more likely meant than a newer one.
     let present = runs.tag.as_deref().unwrap_or_default();
     let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
-    rows.sort_by_key(|row| form.is_none() && is_newer(&row.places.image, present));
+    rows.sort_by_key(|row| form.is_none() && is_newer(&row.editable_fields.image, present));
     rows
 }
 
@@ -234,10 +236,15 @@ fn is_newer(image: &str, than: &str) -> bool {
 }
 
 impl RollbackCandidate {
-    fn new(places: EditableFields, source: CandidateSource, last: Option<Time>, fared: ImageRunOutcome) -> Self {
+    fn new(
+        editable_fields: EditableFields,
+        source: CandidateSource,
+        last: Option<Time>,
+        fared: ImageRunOutcome,
+    ) -> Self {
         let copy = EngineCopy::Unknown;
         Self {
-            places,
+            editable_fields,
             digest: None,
             source,
             last,
@@ -255,14 +262,14 @@ impl RollbackCandidate {
 
     /// Returns its build among those that were read. A tag without a digest may name another one by now.
     pub fn build<'a>(&self, builds: &'a BTreeMap<String, Build>) -> Option<&'a Build> {
-        let image = ImageRef::parse(&self.places.image).ok()?;
+        let image = ImageRef::parse(&self.editable_fields.image).ok()?;
         builds.get(&image.text).filter(|_| image.names_one_build())
     }
 
     /// Returns whether a typed text names this candidate: by its reference, tag or digest, or by `@` and the
     /// first digits of the digest, at least four (`@1f2e3d4c`).
     pub(crate) fn is_meant(&self, text: &str) -> bool {
-        let image = &self.places.image;
+        let image = &self.editable_fields.image;
         if let Some((name, start)) = crate::reference::with_short_digest(text).filter(|(name, _)| !name.contains('@')) {
             let is_named = name.is_empty() || crate::reference::is_shown_as(image, name);
             return is_named && self.digest.as_ref().is_some_and(|digest| digest.begins_with(start));
@@ -440,7 +447,7 @@ pub(super) mod tests {
         pub fn task(&self, image: &str, node: &str, state: TaskState, from: i64, until: i64) -> Task {
             let mut task = sample::task(&format!("{image}{from}"), &self.service, node, state, 0);
             (task.image, task.created, task.since) = (image.into(), Some(at(from)), Some(at(until)));
-            Arc::make_mut(&mut task.places).image = task.image.to_string();
+            Arc::make_mut(&mut task.editable_fields).image = task.image.to_string();
             task
         }
 
@@ -453,7 +460,7 @@ pub(super) mod tests {
             let mut edits = vec![edit("/TaskTemplate/ContainerSpec/Image", Some(from.as_str().into()), to.into())];
             let value = |text: &str| serde_json::json!([{ "OS": text }]);
             if let Some(after) = platforms {
-                edits.push(edit(PLATFORMS, self.service.places.platforms.value.clone(), value(after)));
+                edits.push(edit(PLATFORMS, self.service.editable_fields.platforms.value.clone(), value(after)));
             }
             self.world.apply(
                 Observation::ChangeSlot(Box::new(self.slot(&change.as_str().into(), hours_ago, state))),
@@ -464,10 +471,10 @@ pub(super) mod tests {
             self.world
                 .apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
             if state == StepState::Done {
-                self.service.places.image = to.to_owned();
+                self.service.editable_fields.image = to.to_owned();
                 self.service.updated = Some(at(hours_ago));
                 if let Some(after) = platforms {
-                    self.service.places.platforms =
+                    self.service.editable_fields.platforms =
                         SpecField { path: PLATFORMS.into(), value: Some(value(after)), alone: false };
                 }
                 self.seen();
@@ -516,8 +523,14 @@ pub(super) mod tests {
         fn list(&self, facts: &Facts) -> Vec<(String, String, &'static str)> {
             let all = earlier(&self.world, &self.service, facts, sample::NOW);
             let row = |one: RollbackCandidate| {
-                let tag =
-                    one.places.image.trim_start_matches("r/web:").split('@').next().unwrap_or_default().to_owned();
+                let tag = one
+                    .editable_fields
+                    .image
+                    .trim_start_matches("r/web:")
+                    .split('@')
+                    .next()
+                    .unwrap_or_default()
+                    .to_owned();
                 let source = match one.source {
                     CandidateSource::Change(change) => change.to_string(),
                     other => format!("{other:?}"),
@@ -545,8 +558,8 @@ pub(super) mod tests {
         tale.change(60, &pinned("3"), StepState::RolledBack, None);
         tale.change(50, &pinned("4"), StepState::Done, None);
         // Since then, another tool updated the service.
-        tale.service.previous = Some(tale.service.places.clone());
-        tale.service.places.image = pinned("5");
+        tale.service.previous = Some(tale.service.editable_fields.clone());
+        tale.service.editable_fields.image = pinned("5");
         tale.service.updated = Some(at(2));
         tale.seen();
         let never = tale.task(&pinned("6"), "b", TaskState::Rejected, 3, 3);
@@ -575,7 +588,7 @@ pub(super) mod tests {
         let mut tale = HistorySample::of(&pinned("3"));
         let seen = |tag: &str, hours: i64| {
             let mut service = tale.service.clone();
-            service.places.image = pinned(tag);
+            service.editable_fields.image = pinned(tag);
             ExternalDeploy { node: "b".into(), ..sighting(&tale.world, &service, at(hours), "ops") }
         };
         let sightings = vec![seen("1", 90), seen("2", 60), seen("2", 30)];
@@ -608,8 +621,8 @@ pub(super) mod tests {
         tale.change(20, &pinned("4"), StepState::Done, Some("arm"));
         let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         let platforms = |tag: &str| {
-            let places = &all.iter().find(|one| one.is_meant(tag)).unwrap().places;
-            places.platforms.value.as_ref().map(|value| value[0]["OS"].as_str().unwrap().to_owned())
+            let editable_fields = &all.iter().find(|one| one.is_meant(tag)).unwrap().editable_fields;
+            editable_fields.platforms.value.as_ref().map(|value| value[0]["OS"].as_str().unwrap().to_owned())
         };
         let was = ["4", "3", "2", "1"].map(platforms);
         assert_eq!(was, [Some("arm".into()), Some("amd".into()), Some("amd".into()), None]);
@@ -649,7 +662,8 @@ pub(super) mod tests {
         let digest = digest_of(&pinned("1")).unwrap();
         let short = format!("@{}", digest.short());
         for text in [&pinned("1"), "r/web:1", "1", digest.as_str(), &short] {
-            let found: Vec<_> = all.iter().filter(|one| one.is_meant(text)).map(|one| &one.places.image).collect();
+            let found: Vec<_> =
+                all.iter().filter(|one| one.is_meant(text)).map(|one| &one.editable_fields.image).collect();
             assert_eq!(found, [&pinned("1")], "{text}");
         }
         for text in ["", "@", "@12", "r/web", "sha256:"] {
@@ -663,8 +677,8 @@ pub(super) mod tests {
         let mut tale = HistorySample::of(&pinned("0"));
         tale.change(100, &pinned("1"), StepState::Done, None);
         // Another tool brought 2 and then 3: when 1 was replaced is not known.
-        tale.service.previous = Some(EditableFields { image: pinned("2"), ..tale.service.places.clone() });
-        tale.service.places.image = pinned("3");
+        tale.service.previous = Some(EditableFields { image: pinned("2"), ..tale.service.editable_fields.clone() });
+        tale.service.editable_fields.image = pinned("3");
         tale.service.updated = Some(at(1));
         tale.seen();
         tale.tasks(Vec::new());

@@ -60,7 +60,7 @@ impl<'a> DockerRollback<'a> {
         }
         let text = self.service.previous_template.as_ref().unwrap_or(&self.service.template);
         let is_previous =
-            revision.text == *text && same(&revision.places.image, self.image.unwrap_or(self.service.image()));
+            revision.text == *text && same(&revision.editable_fields.image, self.image.unwrap_or(self.service.image()));
         self.by == RollbackOrigin::Client && (is_previous || revision.source == CandidateSource::EnginePrevious)
     }
 

@@ -23,7 +23,7 @@ pub struct Drift {
     /// The demanded image: with the digest that the pin's change resolved, else as the pin names it.
     pub due: String,
     /// The editable fields exactly as the pin's change left them; `None` if no change of ours applied the pin.
-    pub places: Option<EditableFields>,
+    pub editable_fields: Option<EditableFields>,
     /// The image reference that the service has.
     pub has: String,
     /// The time of the external change, as the engine reports it.
@@ -113,8 +113,8 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
         Some(step) if step.image.to.image == has => DriftAuthor::Change(step.entry.slot.name()),
         _ => likely_author(service),
     };
-    let places = fixed.map(|step| fields_after(history, service, step));
-    Some(Drift { key: key.clone(), due, places, has: has.to_owned(), since, right, by })
+    let editable_fields = fixed.map(|step| fields_after(history, service, step));
+    Some(Drift { key: key.clone(), due, editable_fields, has: has.to_owned(), since, right, by })
 }
 
 /// Returns whether an image is a further build under the moving tag of a pin. A pin without a digest holds none of those back.
@@ -194,7 +194,7 @@ mod tests {
     fn drift(pin: &str, left: &str, has: &str) -> Option<Drift> {
         let mut tale = HistorySample::of("r/web:0");
         tale.change(10, left, StepState::Done, None);
-        has.clone_into(&mut tale.service.places.image);
+        has.clone_into(&mut tale.service.editable_fields.image);
         tale.service.updated = Some(at(1));
         tale.seen();
         of(&tale.world, &tale.group, &read(pin), &tale.service)
@@ -238,7 +238,7 @@ mod tests {
     fn what_a_change_is_replacing_has_not_drifted() {
         let mut tale = HistorySample::of("r/web:0");
         tale.change(10, &pinned("1"), StepState::Done, None);
-        tale.service.places.image = pinned("2");
+        tale.service.editable_fields.image = pinned("2");
         let other = Service { id: "other".into(), ..tale.service.clone() };
         let drifted = |tale: &HistorySample| {
             [&tale.service, &other].map(|one| of(&tale.world, &tale.group, &read("image = 'r/web:1'"), one).is_some())
@@ -255,14 +255,17 @@ mod tests {
     fn since_when_and_when_it_was_right() {
         let mut tale = HistorySample::of("r/web:0");
         tale.change(10, &pinned("1"), StepState::Done, None);
-        tale.service.places.image = pinned("2");
+        tale.service.editable_fields.image = pinned("2");
         tale.service.updated = Some(at(3));
         tale.seen();
         let old = tale.task(&pinned("1"), "a", TaskState::Shutdown, 10, 2);
         tale.tasks(vec![old]);
         let drift = of(&tale.world, &tale.group, &read("image = 'r/web:1'"), &tale.service).unwrap();
         assert_eq!((drift.since, drift.right), (Some(at(3)), Some(at(3))));
-        assert_eq!(drift.places.as_ref().map(|places| places.image.clone()), Some(pinned("1")));
+        assert_eq!(
+            drift.editable_fields.as_ref().map(|editable_fields| editable_fields.image.clone()),
+            Some(pinned("1"))
+        );
         assert_eq!(
             drift.describe(),
             "changed by another tool, seen since 2026-11-19 21:00 UTC, last matched 2026-11-19 21:00 UTC"
@@ -275,7 +278,7 @@ mod tests {
         let by_update = |label: Option<(&str, &str)>, state: Option<UpdateState>, differs: &[SpecDifference]| {
             let mut tale = HistorySample::of("r/web:0");
             tale.change(10, &pinned("1"), StepState::Done, None);
-            tale.service.places.image = pinned("2");
+            tale.service.editable_fields.image = pinned("2");
             let update = |state| UpdateStatus { state, message: String::new(), started: None, completed: None };
             tale.service.update = state.map(update);
             // A label that names a group would move the service into another group.
@@ -297,7 +300,7 @@ mod tests {
             let mut left = HistorySample::of("r/web:0");
             left.change(10, &pinned("1"), StepState::Done, None);
             left.change(5, &pinned("2"), state, None);
-            left.service.places.image = pinned("2");
+            left.service.editable_fields.image = pinned("2");
             left.seen();
             let drift = of(&left.world, &left.group, &read("image = 'r/web:1'"), &left.service).unwrap();
             assert_eq!(drift.by, DriftAuthor::Change("web#2".into()), "the unit is {state:?}");

@@ -15,7 +15,7 @@ pub(super) fn fields_after(history: &GroupHistory, service: &Service, change: &S
 }
 
 fn without_later_changes(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
-    let mut fields = service.places.clone();
+    let mut fields = service.editable_fields.clone();
     for later in history.updates_of(&service.id).take_while(|later| later.entry.slot.seq > change.entry.slot.seq) {
         if !matches!(later.state, StepState::Untouched | StepState::RolledBack) {
             fields = undone(&fields, &later.image.edits, &later.image.from.image);
@@ -40,21 +40,21 @@ fn edited(
     image: &str,
     side: impl Fn(&SpecEdit) -> Option<&Value>,
 ) -> EditableFields {
-    let mut places = EditableFields { image: image.to_owned(), ..now.clone() };
+    let mut editable_fields = EditableFields { image: image.to_owned(), ..now.clone() };
     for edit in edits {
         let value = side(edit).cloned();
         if edit.path == now.force.path {
-            places.force.value = value;
-        } else if let Some(update) = places.update.as_mut().filter(|update| update.path == edit.path) {
+            editable_fields.force.value = value;
+        } else if let Some(update) = editable_fields.update.as_mut().filter(|update| update.path == edit.path) {
             update.value = value;
         } else if edit.path.starts_with(PLACEMENT) {
             // If the edit created the parent object, the parent exists now: address the field in it.
             let inside = value.as_ref().and_then(|value| value.get("Platforms")).cloned();
-            places.platforms = match inside {
+            editable_fields.platforms = match inside {
                 Some(list) => SpecField { path: PLATFORMS.to_owned(), value: Some(list), alone: true },
                 None => SpecField { path: edit.path.clone(), value, alone: now.platforms.alone },
             };
         }
     }
-    places
+    editable_fields
 }

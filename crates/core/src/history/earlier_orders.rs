@@ -15,7 +15,7 @@ pub(crate) fn earlier_orders(world: &World, group: &GroupKey, service: &Service,
     let releases = world.releases(group);
     let present = releases.present(&service.name).map(|spec| spec.state);
     for (_, spec) in releases.worked(&service.name) {
-        if same(&spec.places.image, image) && Some(spec.state) != present {
+        if same(&spec.editable_fields.image, image) && Some(spec.state) != present {
             return spec.orders;
         }
     }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{TimelineEntry, Together};
+use super::{HistoryEntry, Together};
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
 use crate::plan::NodeAction;
 use crate::swarm::{GroupKey, GroupKind, HealthState, ServiceId};
@@ -20,8 +20,8 @@ const AFTERMATH: Duration = Duration::from_secs(180);
 /// An entry of the timeline with those that belong to it, newest first.
 #[derive(Clone, Debug)]
 pub struct Episode<'a> {
-    pub entry: TimelineEntry<'a>,
-    pub parts: Vec<TimelineEntry<'a>>,
+    pub entry: HistoryEntry<'a>,
+    pub parts: Vec<HistoryEntry<'a>>,
 }
 
 impl Episode<'_> {
@@ -29,7 +29,7 @@ impl Episode<'_> {
     pub fn summary(&self) -> String {
         let (mut is_well_now, mut deployed, mut is_back) = (BTreeMap::new(), BTreeSet::new(), false);
         for part in self.parts.iter().rev() {
-            let TimelineEntry::Event(event) = part else { continue };
+            let HistoryEntry::Event(event) = part else { continue };
             match &event.what {
                 ExternalEventKind::Health { service_id, state, .. } => {
                     is_well_now.extend([(service_id, is_well(state))]);
@@ -50,14 +50,14 @@ impl Episode<'_> {
 }
 
 /// Gathers entries, newest first, into episodes. Each stands at the place of its cause.
-pub fn episodes<'a>(entries: &[TimelineEntry<'a>]) -> Vec<Episode<'a>> {
+pub fn episodes<'a>(entries: &[HistoryEntry<'a>]) -> Vec<Episode<'a>> {
     let losses = entries.iter().enumerate().filter(|(_, entry)| takes_a_node(entry));
     let mut causes =
         Causes { losses: losses.filter_map(|(at, entry)| Some((entry.at()?, at))).collect(), ..Causes::default() };
     let mut all: Vec<Option<Episode<'a>>> =
         entries.iter().map(|entry| Some(Episode { entry: *entry, parts: Vec::new() })).collect();
     for (at, entry) in entries.iter().enumerate().rev() {
-        let TimelineEntry::Event(event) = entry else { continue };
+        let HistoryEntry::Event(event) = entry else { continue };
         if let Some(cause) = causes.of(at, event).and_then(|cause| all[cause].as_mut()) {
             cause.parts.insert(0, *entry);
             all[at] = None;
@@ -66,16 +66,16 @@ pub fn episodes<'a>(entries: &[TimelineEntry<'a>]) -> Vec<Episode<'a>> {
     all.into_iter().flatten().collect()
 }
 
-fn takes_a_node(entry: &TimelineEntry<'_>) -> bool {
+fn takes_a_node(entry: &HistoryEntry<'_>) -> bool {
     match entry {
-        TimelineEntry::Change(change) => match &change.record {
+        HistoryEntry::Change(change) => match &change.record {
             Some(record) => record.plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)),
             None => change.slot.may_be_drain(),
         },
-        TimelineEntry::Event(event) => {
+        HistoryEntry::Event(event) => {
             matches!(&event.what, ExternalEventKind::Node { condition, .. } if condition == "down" || condition == "drained")
         }
-        TimelineEntry::Gap(_) => false,
+        HistoryEntry::Gap(_) => false,
     }
 }
 

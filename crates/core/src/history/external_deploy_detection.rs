@@ -24,7 +24,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
         member: member_of(service),
         node: world.hosts(service).join(","),
         // The update policy is not part of what runs.
-        places: EditableFields { update: None, ..service.places.clone() },
+        editable_fields: EditableFields { update: None, ..service.editable_fields.clone() },
         digest: digest_of(service.image()),
         rest: service.rest.clone(),
         template: Some(service.template.clone()),
@@ -42,9 +42,9 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         parent: world.history(group).parent(),
         api: world.engine.api.clone(),
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
-        ..Plan::empty(group.clone(), PlanKind::ExternalDeploy, first.and_then(|one| one.at).unwrap_or_default())
+        ..Plan::empty(group.clone(), PlanKind::ExternalDeploy, first.and_then(|seen| seen.at).unwrap_or_default())
     };
-    let by = first.map(|one| Value::from(one.by.as_str())).unwrap_or_default();
+    let by = first.map(|seen| Value::from(seen.by.as_str())).unwrap_or_default();
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
@@ -119,7 +119,7 @@ fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
     for seen in history.sightings() {
         let older = known.get(&seen.service_id).is_none_or(|(at, _)| *at < seen.at);
         if older {
-            known.insert(&seen.service_id, (seen.at, &seen.places.image));
+            known.insert(&seen.service_id, (seen.at, &seen.editable_fields.image));
         }
     }
     known.into_iter().map(|(service, (_, image))| (service, image)).collect()
@@ -143,13 +143,13 @@ mod tests {
 
     fn images(world: &World, group: &GroupKey) -> (Vec<String>, Vec<String>) {
         let (found, others) = fresh(world, group, NOW, SETTLED, "ann");
-        (found.into_iter().map(|one| one.places.image).collect(), others)
+        (found.into_iter().map(|one| one.editable_fields.image).collect(), others)
     }
 
     #[test]
     fn a_sighting_survives_its_record() {
         let mut web = service("web", "r/web:1@sha256:0000000000000000000000000000000000000000000000000000000000000001");
-        web.places.platforms.value = Some(serde_json::json!([{"Architecture": "x86_64", "OS": "linux"}]));
+        web.editable_fields.platforms.value = Some(serde_json::json!([{"Architecture": "x86_64", "OS": "linux"}]));
         let group = GroupKey::of(&web);
         let world = world(vec![web]);
         let (found, _) = fresh(&world, &group, NOW, SETTLED, "ann");

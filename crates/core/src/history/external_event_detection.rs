@@ -123,7 +123,7 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Opt
 fn first_image<'a>(world: &'a World, service: &'a Service) -> Option<&'a str> {
     let former = world.former_services().iter().map(|former| &former.service).filter(|former| former.id == service.id);
     // The first update leaves a previous spec, or else the status of the engine's rollback.
-    former.chain([service]).find(|one| one.previous.is_none() && one.update.is_none()).map(Service::image)
+    former.chain([service]).find(|reading| reading.previous.is_none() && reading.update.is_none()).map(Service::image)
 }
 
 /// Returns what happened to a service before it was edited again, or removed.
@@ -270,7 +270,7 @@ mod tests {
     /// A service that went from one image to another this long ago.
     fn updated(from: &str, to: &str, seconds: i64, state: UpdateState) -> Service {
         Service {
-            previous: Some(sample::places(from)),
+            previous: Some(sample::editable_fields(from)),
             updated: Some(ago(seconds)),
             update: Some(UpdateStatus { state, message: String::new(), started: Some(ago(seconds)), completed: None }),
             ..sample::service("web", to)
@@ -328,8 +328,8 @@ mod tests {
         let told = |world: &mut World| {
             let fresh = external_events(world, world.events(), sample::NOW);
             world.apply(Observation::Events(fresh.clone()), sample::NOW);
-            let entries = crate::history::timeline(world, None);
-            (fresh, entries.iter().map(crate::history::TimelineEntry::describe).collect::<Vec<_>>())
+            let entries = crate::history::history_entries(world, None);
+            (fresh, entries.iter().map(crate::history::HistoryEntry::describe).collect::<Vec<_>>())
         };
         let (mut logged, early) = told(&mut world);
         assert_eq!(early, ["web: 2 (was 1) (maybe earlier)"]);
@@ -443,9 +443,9 @@ mod tests {
         let mut world = world(service.clone());
         let early = external_events(&world, &[], sample::NOW);
         world.apply(Observation::Events(early), sample::NOW);
-        assert_eq!(crate::history::timeline(&world, None).len(), 1);
+        assert_eq!(crate::history::history_entries(&world, None).len(), 1);
         world.apply(Observation::Slots(vec![change(&service, 1, 505)]), sample::NOW);
-        let late = crate::history::timeline(&world, None);
+        let late = crate::history::history_entries(&world, None);
         assert!(late.len() == 1 && late[0].change().is_some(), "{late:?}");
         // Number 2 was open between these two.
         let around = vec![change(&service, 1, 900), change(&service, 3, 100)];
@@ -547,13 +547,13 @@ mod tests {
             world.apply(Observation::Events(fresh), sample::NOW);
             assert_eq!(external_events(&world, world.events(), sample::NOW), [], "once is enough");
             all.extend(done.map(|done| (ago(seconds), done)));
-            let entries = crate::history::timeline(&world, None);
+            let entries = crate::history::history_entries(&world, None);
             let found: Vec<_> = entries.iter().rev().map(|entry| (entry.at().unwrap(), entry.outcome())).collect();
             assert_eq!(found, all);
         }
     }
 
-    use crate::history::{TimelineEntry, timeline};
+    use crate::history::{HistoryEntry, history_entries};
     use crate::journal::UnwatchedTime;
     use crate::swarm::{REPLICAS, ServiceMode, SpecDifference, UntouchedHash};
 
@@ -569,7 +569,7 @@ mod tests {
         Service {
             index,
             mode: ServiceMode::Replicated(scaled.unwrap_or(3)),
-            previous: Some(sample::places("r/web:1")),
+            previous: Some(sample::editable_fields("r/web:1")),
             previous_differs: differs.to_vec(),
             rest: UntouchedHash(format!("{differs:?}")),
             updated: Some(ago(seconds)),
@@ -604,10 +604,10 @@ mod tests {
         let fresh = external_events(world, world.events(), sample::NOW);
         world.apply(Observation::Events(fresh), sample::NOW);
         assert_eq!(external_events(world, world.events(), sample::NOW), [], "once is enough");
-        let line = |entry: &TimelineEntry<'_>| {
+        let line = |entry: &HistoryEntry<'_>| {
             ((sample::NOW.0 - entry.at().unwrap().0) / 1000, format!("{} {}", entry.outcome(), entry.describe()))
         };
-        timeline(world, None).iter().rev().map(line).collect()
+        history_entries(world, None).iter().rev().map(line).collect()
     }
 
     fn said(lines: &[(i64, &str)]) -> Vec<(i64, String)> {
@@ -619,10 +619,10 @@ mod tests {
         let environment = SpecDifference { names: vec!["MODE".into()], ..SpecDifference::of(ENV) };
         let forced = {
             let mut service = started(edited(&[], 10, 50), 50);
-            service.places.force.value = Some(1.into());
+            service.editable_fields.force.value = Some(1.into());
             service
         };
-        let image = |service: Service| Service { previous: Some(sample::places("r/web:0")), ..service };
+        let image = |service: Service| Service { previous: Some(sample::editable_fields("r/web:0")), ..service };
         for (service, lines) in [
             (edited(&[], 10, 50), vec![]),
             // The engine does not date an update that replaces no task.
@@ -683,7 +683,8 @@ mod tests {
         ] {
             let mut world = listed(Service { mode: before, ..edited(&[], 10, 5000) }, 1000);
             let mut service = Service { mode: stopped.clone(), ..edited(std::slice::from_ref(&environment), 12, 10) };
-            (service.places, service.previous) = (sample::places(next), Some(sample::places(next)));
+            (service.editable_fields, service.previous) =
+                (sample::editable_fields(next), Some(sample::editable_fields(next)));
             world.apply(Observation::Services(vec![service]), ago(5));
             assert_eq!(look(&mut world), said(&[(10, line), (10, "edited web: environment (maybe earlier)")]));
         }
@@ -741,8 +742,8 @@ mod tests {
         let first = Service { created: Some(ago(50)), previous: None, ..edited(&[], 10, 50) };
         let next = Service {
             index: 11,
-            places: sample::places("r/web:2"),
-            previous: Some(sample::places("r/web:1")),
+            editable_fields: sample::editable_fields("r/web:2"),
+            previous: Some(sample::editable_fields("r/web:1")),
             ..started(first.clone(), 40)
         };
         let deployed = (40, "deployed web: 2 (was 1)");
@@ -836,7 +837,7 @@ mod tests {
         };
         let restart = |nth: u64, seconds| {
             let mut service = started(edited(&[], 10 + nth, seconds), seconds);
-            service.places.force.value = Some(nth.into());
+            service.editable_fields.force.value = Some(nth.into());
             service.previous.as_mut().unwrap().force.value = Some((nth - 1).into());
             service
         };
@@ -874,12 +875,12 @@ mod tests {
             (vec![], 1, "", "web: 2 (was 1); new tasks ordered"),
         ] {
             let mut service = started(edited(&differs, 10, 50), 50);
-            service.places = sample::places("r/web:2");
-            service.places.force.value = Some(force.into());
+            service.editable_fields = sample::editable_fields("r/web:2");
+            service.editable_fields.force.value = Some(force.into());
             service.labels.insert(crate::swarm::STACK_IMAGE.into(), "r/web:2".into());
             let found = external_events(&journaled(service), &[], sample::NOW);
             assert_eq!(found.iter().map(|event| event.by.as_str()).collect::<Vec<_>>(), [by], "{differs:?}");
-            assert_eq!(TimelineEntry::Event(&found[0]).describe(), line);
+            assert_eq!(HistoryEntry::Event(&found[0]).describe(), line);
         }
     }
 

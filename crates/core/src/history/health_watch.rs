@@ -80,7 +80,7 @@ impl HealthWatch {
     /// Corrects the time of an event to that at which it began, as far as the engine shows it, and marks it if it may have begun
     /// earlier: what a console finds at its start did not begin then.
     fn date(&self, event: &mut ExternalEvent, world: &World, known: &[ExternalEvent], now: Time) {
-        let ExternalEventKind::Health { service_id, is_least, .. } = &mut event.what else { return };
+        let ExternalEventKind::Health { service_id, or_earlier, .. } = &mut event.what else { return };
         let Some((seen, service)) = self.seen.get(service_id).zip(world.services.get(service_id)) else { return };
         let last = newest_of(known, service_id).map(|event| event.at);
         // The first lists arrive one after another.
@@ -90,14 +90,14 @@ impl HealthWatch {
             world.timeline(service).onset()
         } else if is_found {
             // The newest start of a task: later ones may have replaced those that ended the trouble.
-            world.health(service_id).and_then(|health| health.since).map(|at| Onset { at, is_least: true })
+            world.health(service_id).and_then(|health| health.since).map(|at| Onset { at, or_earlier: true })
         } else {
             None
         };
-        *is_least = is_found;
+        *or_earlier = is_found;
         if let Some(start) = shown.filter(|start| start.at < event.at && last.is_none_or(|last| last < start.at)) {
             event.at = start.at;
-            *is_least = start.is_least && start.at < began;
+            *or_earlier = start.or_earlier && start.at < began;
         }
     }
 }
@@ -139,7 +139,7 @@ fn event(service: &Service, health: &Health, at: Time) -> ExternalEvent {
         member: member_of(service),
         state: health.state.label().to_owned(),
         cause: cause.unwrap_or_default(),
-        is_least: false,
+        or_earlier: false,
     };
     ExternalEvent { at, engine_at: None, is_seen_time: true, by: String::new(), what }
 }
@@ -225,18 +225,18 @@ mod tests {
             let mut found = HealthWatch::default().look(&world, known, sample::NOW);
             found.extend(watch.look(&world, known, Time(sample::NOW.0 + 10_000)));
             let event = found.into_iter().next().unwrap();
-            let ExternalEventKind::Health { is_least, .. } = event.what else { panic!("{event:?}") };
-            ((sample::NOW.0 - event.at.0) / 1000, is_least, event)
+            let ExternalEventKind::Health { or_earlier, .. } = event.what else { panic!("{event:?}") };
+            ((sample::NOW.0 - event.at.0) / 1000, or_earlier, event)
         };
-        let (ago, is_least, mut trouble) = event(true, &[]);
-        assert_eq!((ago, is_least), (3000, true), "the engine may have forgotten earlier failures");
+        let (ago, or_earlier, mut trouble) = event(true, &[]);
+        assert_eq!((ago, or_earlier), (3000, true), "the engine may have forgotten earlier failures");
         trouble.at = Time(sample::NOW.0 - 9_000_000);
-        let (ago, is_least, _) = event(false, &[trouble.clone()]);
-        assert_eq!((ago, is_least), (3000, true));
+        let (ago, or_earlier, _) = event(false, &[trouble.clone()]);
+        assert_eq!((ago, or_earlier), (3000, true));
         // A task that runs since before the trouble says nothing about its end.
         trouble.at = Time(sample::NOW.0 - 1_000_000);
-        let (ago, is_least, _) = event(false, &[trouble]);
-        assert_eq!((ago, is_least), (0, true));
+        let (ago, or_earlier, _) = event(false, &[trouble]);
+        assert_eq!((ago, or_earlier), (0, true));
     }
 
     #[test]

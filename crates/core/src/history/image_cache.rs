@@ -144,9 +144,9 @@ fn each_stay(
             }
         }
     }
-    for seen in world.history(group).sightings().filter(|seen| is(&seen.places.image)) {
+    for seen in world.history(group).sightings().filter(|seen| is(&seen.editable_fields.image)) {
         for host in seen.node.split(',') {
-            note(&seen.places.image, host, seen.at);
+            note(&seen.editable_fields.image, host, seen.at);
         }
     }
 }

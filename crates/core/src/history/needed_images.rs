@@ -35,18 +35,22 @@ pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutli
     let mut all: BTreeMap<String, NeededImage> = BTreeMap::new();
     for service in services {
         let had = earlier(world, service, &Facts::default(), world.heard.unwrap_or_default());
-        let had =
-            had.iter().filter(|one| one.source != CandidateSource::Registry && one.fared != ImageRunOutcome::Failed);
+        let had = had.iter().filter(|candidate| {
+            candidate.source != CandidateSource::Registry && candidate.fared != ImageRunOutcome::Failed
+        });
         let tasks = world.tasks(&service.id).iter().filter(|task| task.state == TaskState::Running);
         let now = tasks.map(|task| task.image.as_str()).chain([service.image()]).map(|image| (image, true));
         // Docker's own rollback goes to the previous spec, however that fared.
-        let before = had.map(|one| &one.places).chain(&service.previous).map(|places| (places.image.as_str(), false));
+        let before = had
+            .map(|candidate| &candidate.editable_fields)
+            .chain(&service.previous)
+            .map(|editable_fields| (editable_fields.image.as_str(), false));
         for (image, runs) in now.chain(before) {
             add(&mut all, image, &service.name, runs);
         }
     }
     for spec in released {
-        add(&mut all, &spec.places.image, &spec.name, false);
+        add(&mut all, &spec.editable_fields.image, &spec.name, false);
     }
     all
 }

@@ -168,8 +168,9 @@ impl<'a> RollbackStep<'a> {
         let (slot, labels) = (&self.entry.slot, &self.entry.slot.labels);
         let (by, at, why) = if is_ordered_back(self.entry) {
             // The reason in the slot is that of the change, and an order has none.
-            let order = labels.orders().into_iter().rfind(|one| one.order == OperatorCommand::RollBack.label());
-            order.map_or((String::new(), slot.written, String::new()), |one| (one.by, Some(one.at), String::new()))
+            let order = labels.orders().into_iter().rfind(|order| order.order == OperatorCommand::RollBack.label());
+            order
+                .map_or((String::new(), slot.written, String::new()), |order| (order.by, Some(order.at), String::new()))
         } else {
             (labels.by.clone(), slot.created.or(labels.at), labels.why.clone())
         };
@@ -206,7 +207,9 @@ impl<'a> RollbackStep<'a> {
                 let doc = text.as_deref().map(pins::read).unwrap_or_default();
                 doc.effective(&plan.group, service).is_some_and(|(_, pin)| means(pin, image))
             };
-            plan.accepts.iter().any(|one| one.service == service.id && one.image.as_deref().is_some_and(is_it))
+            plan.accepts
+                .iter()
+                .any(|acceptance| acceptance.service == service.id && acceptance.image.as_deref().is_some_and(is_it))
                 || (plan.kind == PlanKind::Pin && is_pinned(&plan.pins_after) && !is_pinned(&plan.pins_before))
         };
         self.is_revoked(|step| is_it(&step.to.image) && !is_it(&step.from.image), accepts)
@@ -214,7 +217,9 @@ impl<'a> RollbackStep<'a> {
 
     fn is_revision_wanted(self, revision: &SpecCopy) -> bool {
         let is_it = |other: &SpecCopy| is_same_revision(other, revision);
-        let accepts = |one: &Acceptance| one.service == self.step.service && one.revision.as_ref().is_some_and(is_it);
+        let accepts = |acceptance: &Acceptance| {
+            acceptance.service == self.step.service && acceptance.revision.as_ref().is_some_and(is_it)
+        };
         let brings = |step: &ImageStep| step.revisions().is_some_and(|[_, to]| is_it(to));
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
@@ -284,7 +289,7 @@ pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
 }
 
 fn of_service<'a>(history: &'a GroupHistory, service: &'a Service) -> impl Iterator<Item = RollbackStep<'a>> {
-    rollback_steps(history).filter(|one| one.step.service == service.id)
+    rollback_steps(history).filter(|step| step.step.service == service.id)
 }
 
 /// Returns what has returned to one service, like [`in_group`].
@@ -335,18 +340,18 @@ pub(crate) fn brought_back(
     image: &str,
     spec: &SpecContent,
 ) -> Option<String> {
-    of_service(world.history(group), service).filter(|one| one.is_against(service)).find_map(|one| {
-        let [out, _] = one.revisions().filter(|[_, restored]| world.has_parts(service, restored))?;
+    of_service(world.history(group), service).filter(|step| step.is_against(service)).find_map(|step| {
+        let [out, _] = step.revisions().filter(|[_, restored]| world.has_parts(service, restored))?;
         // The parts went back with a build, which a third one may fix.
-        if !one.step.keeps_image() && !same(image, &one.step.from.image) && !same(image, &one.step.to.image) {
+        if !step.step.keeps_image() && !same(image, &step.step.from.image) && !same(image, &step.step.to.image) {
             return None;
         }
 
         let is_whole = PartsHash::of(&spec.template.parts) == out.template
             && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);
         // Beside other edits, only the engine's copy tells whether a part has the same value.
-        let copy = revisions(world, service).into_iter().find(|revision| revision.is(&one.step.from.image, out));
-        let parts = one.parts();
+        let copy = revisions(world, service).into_iter().find(|revision| revision.is(&step.step.from.image, out));
+        let parts = step.parts();
         let parts = parts.iter().filter(|part| {
             let Some(copy) = copy.as_ref().filter(|_| part.key.is_in_template()) else { return is_whole };
             // A restore names single limits, where a revision has one part for all.

@@ -31,7 +31,7 @@ pub(crate) fn is_revision_id(text: &str) -> bool {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Revision {
     /// The image, the platforms and the force counter.
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     pub source: CandidateSource,
     /// A run that is only likely counts: revisions are restored in outages.
     pub verdict: RunVerdict,
@@ -55,13 +55,13 @@ pub struct Revision {
 
 impl Revision {
     pub(super) fn new(
-        places: &EditableFields,
+        editable_fields: &EditableFields,
         source: CandidateSource,
         template: &Arc<TemplateParts>,
         text: &UntouchedHash,
     ) -> Self {
         Self {
-            places: places.clone(),
+            editable_fields: editable_fields.clone(),
             source,
             verdict: RunVerdict::NotKnown,
             is_proven: false,
@@ -83,7 +83,10 @@ impl Revision {
         let ports =
             ports.filter(|_| matches!(self.source, CandidateSource::EnginePrevious | CandidateSource::Release(_)));
         let hash = PartsHash::of(self.template.parts.iter().chain(ports));
-        format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash.as_str(), self.places.image]))[..ID_DIGITS])
+        format!(
+            "{ID_PREFIX}{}",
+            &sorted_hash(&serde_json::json!([hash.as_str(), self.editable_fields.image]))[..ID_DIGITS]
+        )
     }
 
     /// Lists the parts, besides the image, in which another revision differs.
@@ -102,9 +105,9 @@ impl Revision {
 
     /// Describes the step to another revision: `image 1.0.0 → 1.1.0 · environment DB_URL · secret db_pw_v2 → v3`.
     pub(crate) fn describe_change(&self, to: &Self) -> String {
-        let (old, new) = apart(&self.places.image, &to.places.image);
-        let image =
-            (!same(&self.places.image, &to.places.image)).then(|| ("image".to_owned(), format!("{old} → {new}")));
+        let (old, new) = apart(&self.editable_fields.image, &to.editable_fields.image);
+        let image = (!same(&self.editable_fields.image, &to.editable_fields.image))
+            .then(|| ("image".to_owned(), format!("{old} → {new}")));
         let words: Vec<_> = image.into_iter().chain(self.differences(to).iter().map(part_words)).collect();
         join_parts(words.iter().map(|(word, name)| (word.as_str(), name.as_str())))
     }
@@ -134,12 +137,13 @@ impl Revision {
     /// Returns whether it has this image and these parts.
     pub(crate) fn is(&self, image: &str, copy: &SpecCopy) -> bool {
         let own = self.copy(copy.outer.is_some());
-        same(image, &self.places.image) && (own.template, own.outer) == (copy.template.clone(), copy.outer.clone())
+        same(image, &self.editable_fields.image)
+            && (own.template, own.outer) == (copy.template.clone(), copy.outer.clone())
     }
 
     /// Returns whether a console or `pinnace record` observed this revision.
     pub(super) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
-        seen.template.as_ref() == Some(&self.text) && same(&seen.places.image, &self.places.image)
+        seen.template.as_ref() == Some(&self.text) && same(&seen.editable_fields.image, &self.editable_fields.image)
     }
 
     /// Returns whether a spec has this revision, as far as its ports are known.
@@ -147,14 +151,14 @@ impl Revision {
         fn ports(outer: &OuterParts) -> Option<&SpecPart> {
             outer.parts.iter().find(|part| part.key.path == PORTS)
         }
-        same(&spec.places.image, &self.places.image)
+        same(&spec.editable_fields.image, &self.editable_fields.image)
             && spec.content.template.parts == self.template.parts
             && self.outer.as_ref().is_none_or(|outer| ports(outer) == ports(&spec.content.outer))
     }
 
     pub(super) fn is_of(&self, task: &Task) -> bool {
         let has_parts = || task.parts.as_ref().is_some_and(|template| template.parts == self.template.parts);
-        (task.image == self.places.image || same(&task.image, &self.places.image))
+        (task.image == self.editable_fields.image || same(&task.image, &self.editable_fields.image))
             && (task.rest.as_deref() == Some(&self.text) || has_parts())
     }
 
@@ -162,12 +166,12 @@ impl Revision {
     pub(super) fn copy_from(&mut self, task: &Task) {
         let Some((template, text)) = task.parts.as_ref().zip(task.rest.as_deref()) else { return };
         let is_same = *text == self.text
-            && task.image == self.places.image
-            && task.places.platforms.value == self.places.platforms.value
-            && task.places.force_count() == self.places.force_count();
+            && task.image == self.editable_fields.image
+            && task.editable_fields.platforms.value == self.editable_fields.platforms.value
+            && task.editable_fields.force_count() == self.editable_fields.force_count();
         if !is_same {
             (self.template, self.text) = (Arc::clone(template), text.clone());
-            (self.places, self.source) = ((*task.places).clone(), CandidateSource::OldTask);
+            (self.editable_fields, self.source) = ((*task.editable_fields).clone(), CandidateSource::OldTask);
         }
     }
 }

@@ -23,12 +23,12 @@ pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time)
     if all.is_empty() {
         return images;
     }
-    let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|one| one.source == CandidateSource::Registry);
+    let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|row| row.source == CandidateSource::Registry);
     let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all)).collect();
     for seen in world.history(&GroupKey::of(service)).sightings_of(&service.id) {
         rows.extend(lost_row(seen, &all, &rows));
     }
-    rows.sort_by_key(|one| (!one.is_now, one.fared.rank(), Reverse(one.last)));
+    rows.sort_by_key(|row| (!row.is_now, row.fared.rank(), Reverse(row.last)));
     rows.extend(tags);
     rows
 }
@@ -44,7 +44,8 @@ pub fn newest_first(mut rows: Vec<RollbackCandidate>) -> Vec<RollbackCandidate> 
 
 /// Returns a row for each revision with an image; the image itself if there is none.
 fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate> {
-    let own: Vec<usize> = (0..all.len()).filter(|at| same(&all[*at].places.image, &image.places.image)).collect();
+    let own: Vec<usize> =
+        (0..all.len()).filter(|at| same(&all[*at].editable_fields.image, &image.editable_fields.image)).collect();
     if own.is_empty() {
         return vec![RollbackCandidate { copy: EngineCopy::Gone, ..image }];
     }
@@ -73,13 +74,15 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
 
 /// Returns a row for a recorded revision without a copy, unless the list has it, or says so of its image already.
 fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate]) -> Option<RollbackCandidate> {
-    let hash = seen.template.as_ref().filter(|_| !all.iter().any(|one| one.is_seen_in(seen)))?;
-    let id = format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash, seen.places.image]))[..ID_DIGITS]);
+    let hash = seen.template.as_ref().filter(|_| !all.iter().any(|revision| revision.is_seen_in(seen)))?;
+    let id =
+        format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash, seen.editable_fields.image]))[..ID_DIGITS]);
     if rows.iter().filter_map(|row| row.copy.revision()).any(|listed| listed.id == id) {
         return None;
     }
-    let of_image =
-        rows.iter().find(|row| same(&row.places.image, &seen.places.image) && row.copy.revision().is_some())?;
+    let of_image = rows
+        .iter()
+        .find(|row| same(&row.editable_fields.image, &seen.editable_fields.image) && row.copy.revision().is_some())?;
     Some(RollbackCandidate {
         source: CandidateSource::Seen(seen.by.clone()),
         last: seen.at,

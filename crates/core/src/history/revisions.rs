@@ -101,11 +101,11 @@ pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
 /// that failed: a crash loop soon pushes the proof out of the task history.
 pub(crate) fn last_good(all: &[Revision]) -> Option<&Revision> {
     let others = all.get(1..)?;
-    let unproven = others
-        .first()
-        .filter(|one| one.source == CandidateSource::EnginePrevious && one.verdict == RunVerdict::NotKnown);
-    let ran = others.iter().filter(|one| one.verdict == RunVerdict::Ran && one.is_recent);
-    ran.chain(unproven).find(|one| !one.is_rolled_back)
+    let unproven = others.first().filter(|revision| {
+        revision.source == CandidateSource::EnginePrevious && revision.verdict == RunVerdict::NotKnown
+    });
+    let ran = others.iter().filter(|revision| revision.verdict == RunVerdict::Ran && revision.is_recent);
+    ran.chain(unproven).find(|revision| !revision.is_rolled_back)
 }
 
 /// Returns the revision that a failing service would go back to, if the next write may take its last copy: a crash loop pushes its
@@ -127,10 +127,12 @@ pub(crate) fn only_in_previous_spec(past: &Past<'_>) -> Option<Revision> {
 /// One that failed or was rolled back is not offered.
 pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
     let others = || {
-        all.iter().skip(1).filter(|one| one.verdict != RunVerdict::FailedHere && one.is_recent && !one.is_rolled_back)
+        all.iter().skip(1).filter(|revision| {
+            revision.verdict != RunVerdict::FailedHere && revision.is_recent && !revision.is_rolled_back
+        })
     };
-    let with_image = others().find(|one| same(image, &one.places.image));
-    with_image.or_else(|| others().next()).filter(|one| all[0].has_other_parts(one))
+    let with_image = others().find(|revision| same(image, &revision.editable_fields.image));
+    with_image.or_else(|| others().next()).filter(|revision| all[0].has_other_parts(revision))
 }
 
 /// Describes what changed in a failing service since the last revision that worked; `None` if it is well, or that is not known.

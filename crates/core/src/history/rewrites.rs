@@ -24,8 +24,10 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
     let copy = step.rewrite.as_ref().map(|rewrite| &rewrite.from.revision);
     let revision = copy.and_then(|copy| find(copy).or_else(|| find(&SpecCopy { outer: None, ..copy.clone() })));
     RollbackTarget {
-        places: revision
-            .map_or_else(|| undone(&past.service.places, &step.edits, &step.from.image), |found| found.places.clone()),
+        editable_fields: revision.map_or_else(
+            || undone(&past.service.editable_fields, &step.edits, &step.from.image),
+            |found| found.editable_fields.clone(),
+        ),
         source: CandidateSource::Change(entry.slot.change.clone()),
         undoes: Some(entry.slot.change.clone()),
         at: entry.slot.created,

@@ -11,7 +11,7 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTarget {
     /// The values of the editable fields that the rollback restores.
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     pub source: CandidateSource,
     /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
     pub undoes: Option<ChangeId>,
@@ -34,27 +34,27 @@ impl RollbackTarget {
             Some(specs) => specs.previous.template.parts == revision.template.parts,
             None => revision.text == service.template,
         });
-        has_template && is_named(&previous.image, &self.places.image)
+        has_template && is_named(&previous.image, &self.editable_fields.image)
     }
 
     /// Names it as a plan's difference does.
     pub(crate) fn name_beside(&self, service: &Service) -> String {
-        if self.places.image == service.image() {
+        if self.editable_fields.image == service.image() {
             return "the earlier revision".to_owned();
         }
-        clean(&apart(&self.places.image, service.image()).0)
+        clean(&apart(&self.editable_fields.image, service.image()).0)
     }
 
     /// Creates a target that restores an image alone, and undoes no change.
-    pub(crate) fn of_image(places: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
-        Self { places, source, undoes: None, at, revision: None }
+    pub(crate) fn of_image(editable_fields: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
+        Self { editable_fields, source, undoes: None, at, revision: None }
     }
 }
 
 impl From<&Revision> for RollbackTarget {
     fn from(revision: &Revision) -> Self {
-        let Revision { places, source, last, .. } = revision.clone();
-        Self { places, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
+        let Revision { editable_fields, source, last, .. } = revision.clone();
+        Self { editable_fields, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
     }
 }
 

@@ -52,7 +52,7 @@ pub(super) fn last_that_worked<'p, 'a>(
 /// Returns the newest deploy between the present one and a target that may have worked.
 pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Option<&'p Deploy<'a>> {
     for deploy in &past.deploys[1..] {
-        let has_target_image = is_named(deploy.image, &target.places.image);
+        let has_target_image = is_named(deploy.image, &target.editable_fields.image);
         let has_target_parts = target
             .revision
             .as_deref()

@@ -24,8 +24,10 @@ use crate::world::World;
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
     pub(crate) fn describe(&self, past: &Evidence, history: &GroupHistory) -> String {
-        if let Some(revision) =
-            self.revision.as_ref().filter(|one| self.undoes.is_none() || one.verdict == RunVerdict::FailedHere)
+        if let Some(revision) = self
+            .revision
+            .as_ref()
+            .filter(|revision| self.undoes.is_none() || revision.verdict == RunVerdict::FailedHere)
         {
             let fared = match revision.verdict {
                 RunVerdict::Ran if past.is_good() => past.describe(),
@@ -53,7 +55,7 @@ impl RollbackTarget {
 
     /// Returns whether the target may be another tag of the build that the service has: of one of them, the digest is not known.
     pub fn may_be_present_build(&self, world: &World, facts: &Facts, service: &Service) -> bool {
-        let images = [self.places.image.as_str(), service.image()];
+        let images = [self.editable_fields.image.as_str(), service.image()];
         let [Ok(target), Ok(present)] = images.map(ImageRef::parse) else { return false };
         target.same_repository(&present)
             && images.iter().any(|image| facts.digest(image).is_none())
@@ -67,7 +69,7 @@ impl RollbackTarget {
             return BTreeSet::new();
         }
         let is_open = |image: &&str| facts.digest(image).is_none() && !facts.image(image).answered();
-        let images = [self.places.image.as_str(), service.image()].into_iter().filter(is_open);
+        let images = [self.editable_fields.image.as_str(), service.image()].into_iter().filter(is_open);
         images.map(|image| FactQuery::Image(image.to_owned())).collect()
     }
 }
@@ -119,18 +121,19 @@ pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -
     }
     let Some(good) = good else { return by_image };
 
-    let image = &good.places.image;
+    let image = &good.editable_fields.image;
     let evidence = of_image(past, image);
     let is_usable = !evidence.has_failed() && !evidence.was_missing && !is_present_build(past, facts, image);
     let whole = RollbackTarget::from(good);
     match by_image {
-        TargetSearch::Found(target) if same(&target.places.image, image) => {
+        TargetSearch::Found(target) if same(&target.editable_fields.image, image) => {
             // Without running tasks to keep, the image alone is as good.
             if !present.has_other_parts(good) && good.running == 0 && evidence.is_good() {
                 return TargetSearch::Found(target);
             }
-            let places = EditableFields { update: target.places.update.clone(), ..whole.places };
-            RollbackTarget { places, revision: whole.revision, ..*target }.into()
+            let editable_fields =
+                EditableFields { update: target.editable_fields.update.clone(), ..whole.editable_fields };
+            RollbackTarget { editable_fields, revision: whole.revision, ..*target }.into()
         }
         TargetSearch::AlreadyRolledBack(ref change) if took_out(past, change, good) => by_image,
         _ if present.has_other_parts(good) || (has_failed && is_usable) => whole.into(),
@@ -145,7 +148,7 @@ fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
     };
     match change.image.revisions() {
         Some([out, _]) => revision.is(&change.image.from.image, out),
-        None => same(&revision.places.image, &change.image.from.image),
+        None => same(&revision.editable_fields.image, &change.image.from.image),
     }
 }
 
@@ -340,8 +343,8 @@ mod tests {
 
     /// Another tool gives the service an image, and a console sees it.
     fn deploy(tale: &mut HistorySample, hours_ago: i64, image: &str) {
-        tale.service.previous = Some(tale.service.places.clone());
-        tale.service.places.image = image.to_owned();
+        tale.service.previous = Some(tale.service.editable_fields.clone());
+        tale.service.editable_fields.image = image.to_owned();
         tale.service.updated = Some(at(hours_ago));
         let (state, started) = (UpdateState::Completed, Some(at(hours_ago)));
         tale.service.update = Some(UpdateStatus { state, message: String::new(), started, completed: started });
@@ -368,9 +371,10 @@ mod tests {
         match way_back(&tale.world, &tale.facts, &tale.service) {
             TargetSearch::Found(way) => {
                 let all = known(&tale.world, &tale.service, sample::NOW);
-                let listed = all.into_iter().find(|one| same(&one.places.image, &way.places.image)).unwrap();
+                let listed =
+                    all.into_iter().find(|one| same(&one.editable_fields.image, &way.editable_fields.image)).unwrap();
                 assert_eq!(way.at, listed.last, "the list of earlier images says the same");
-                Some((way.places.image, way.at))
+                Some((way.editable_fields.image, way.at))
             }
             TargetSearch::NoneKnown => None,
             other => panic!("{other:?}"),
@@ -401,7 +405,7 @@ mod tests {
         ran(&mut tale, &[(&two, 90, 50), (&one, 40, 30)]);
         assert_eq!(target(&tale), Some((one.clone(), Some(at(30)))));
         // After a restart of its tasks, the engine's previous spec has the same image.
-        tale.service.previous = Some(tale.service.places.clone());
+        tale.service.previous = Some(tale.service.editable_fields.clone());
         tale.seen();
         assert_eq!(target(&tale), Some((one, Some(at(30)))));
         // A change that is newer than all that leads to the image before it.
@@ -514,7 +518,7 @@ mod tests {
             tale.change(40, &now, StepState::Done, None);
             ran(&mut tale, &[(&zero, 90, 50), (&first, 50, 40)]);
             let TargetSearch::Found(way) = way_back(&tale.world, &tale.facts, &tale.service) else { panic!() };
-            assert_eq!(way.places.image, first);
+            assert_eq!(way.editable_fields.image, first);
             let wants: BTreeSet<FactQuery> = open.iter().map(|image| FactQuery::Image((*image).to_owned())).collect();
             assert_eq!(way.digest_queries(&tale.world, &tale.facts, &tale.service), wants);
             assert_eq!(way.may_be_present_build(&tale.world, &tale.facts, &tale.service), !open.is_empty());

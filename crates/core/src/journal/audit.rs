@@ -190,7 +190,7 @@ pub fn audit(
         }
     }
 
-    let mut found: Vec<FaultyEntry> = stored.iter().filter_map(|one| audit.fault(one)).collect();
+    let mut found: Vec<FaultyEntry> = stored.iter().filter_map(|config| audit.fault(config)).collect();
     found.extend(audit.slots.values().flat_map(BTreeMap::values).filter_map(|(_, slot)| audit.without_record(slot)));
     found.sort_by(|one, other| one.config.cmp(&other.config));
     found

@@ -64,7 +64,7 @@ impl Interference {
 impl Plan {
     /// Returns whether an unfinished change blocks the plan, or touches the same tasks.
     pub fn waits_for_change(&self) -> bool {
-        self.findings.iter().any(|one| one.is(Code::ChangeUnfinished) || one.is(Code::ConcurrentChange))
+        self.findings.iter().any(|finding| finding.is(Code::ChangeUnfinished) || finding.is(Code::ConcurrentChange))
     }
 }
 

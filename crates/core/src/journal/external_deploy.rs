@@ -26,7 +26,7 @@ pub struct ExternalDeploy {
     /// The host names of its tasks' nodes, joined by commas.
     pub node: String,
     /// The editable fields of its spec: image, platforms and force counter.
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     /// The image's digest; `None` if only a tag was known.
     pub digest: Option<Digest>,
     /// The hash of all other fields of its spec.
@@ -44,9 +44,9 @@ pub struct ExternalDeploy {
 impl ExternalDeploy {
     /// Returns the step that holds the observation in a record.
     pub(crate) fn unit(&self) -> Step {
-        let image = SpecImage { image: self.places.image.clone(), digest: self.digest.clone() };
+        let image = SpecImage { image: self.editable_fields.image.clone(), digest: self.digest.clone() };
         let mut extra = UnknownKeys::new();
-        for (key, place) in [("platforms", &self.places.platforms), ("force", &self.places.force)] {
+        for (key, place) in [("platforms", &self.editable_fields.platforms), ("force", &self.editable_fields.force)] {
             extra.insert(key.to_owned(), serde_json::to_value(place).unwrap_or(Value::Null));
         }
         extra.extend(self.template.iter().map(|hash| ("template".to_owned(), hash.0.as_str().into())));
@@ -59,7 +59,7 @@ impl ExternalDeploy {
     fn read(record: &ChangeRecord, step: &Step) -> Option<Self> {
         let place = |key: &str| -> Option<SpecField> { serde_json::from_value(step.extra.get(key)?.clone()).ok() };
         let image = step.image()?;
-        let places = EditableFields {
+        let editable_fields = EditableFields {
             image: image.to.image.clone(),
             platforms: place("platforms")?,
             force: place("force")?,
@@ -71,7 +71,7 @@ impl ExternalDeploy {
             service: step.name.clone(),
             member: step.member.clone(),
             node: step.hosts.clone(),
-            places,
+            editable_fields,
             digest: image.to.digest.clone(),
             rest: image.rest.clone(),
             template: step.extra.get("template").and_then(Value::as_str).map(|hash| UntouchedHash(hash.to_owned())),

@@ -96,8 +96,8 @@ pub enum ExternalEventKind {
         #[serde(default)]
         cause: String,
         /// Set if it may have begun before the time of the event, when nobody watched.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        is_least: bool,
+        #[serde(default, rename = "is_least", skip_serializing_if = "std::ops::Not::not")]
+        or_earlier: bool,
     },
     /// A registry that services run from stopped answering this machine, or answers again.
     Registry {
@@ -244,7 +244,7 @@ impl ExternalEvent {
     pub(crate) fn may_be_earlier(&self) -> bool {
         match &self.what {
             ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } => self.is_seen_time,
-            ExternalEventKind::Health { is_least, .. } => *is_least,
+            ExternalEventKind::Health { or_earlier, .. } => *or_earlier,
             _ => false,
         }
     }
@@ -358,7 +358,7 @@ impl<'a> KnownEvents<'a> {
         let is_among = || {
             self.all
                 .iter()
-                .any(|one| one.says_the_same(event) && one.when().is_near(event.when()) && !event.corrects(one))
+                .any(|known| known.says_the_same(event) && known.when().is_near(event.when()) && !event.corrects(known))
         };
         match self.newest.get(&event.subject()) {
             Some(last) => {

@@ -128,7 +128,7 @@ pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
         }
     }
     gone.extend(store.strays());
-    let mut left: usize = stored.iter().map(|one| one.bytes).sum();
+    let mut left: usize = stored.iter().map(|config| config.bytes).sum();
     left -= gone.iter().map(|chain| chain.bytes).sum::<usize>();
     let mut queues: Vec<(usize, std::vec::IntoIter<DeletionChain>)> = Vec::new();
     for (all, candidates) in store.seen().into_iter().chain(store.changes()) {
@@ -164,8 +164,8 @@ impl<'a> StoreIndex<'a> {
         let logs = self.logs.get(change).into_iter().flatten().copied();
         let all: Vec<&StoredConfig> = slot.into_iter().chain(record).chain(logs).collect();
         DeletionChain {
-            ids: all.iter().map(|one| one.id.clone()).collect(),
-            bytes: all.iter().map(|one| one.bytes).sum(),
+            ids: all.iter().map(|config| config.id.clone()).collect(),
+            bytes: all.iter().map(|config| config.bytes).sum(),
         }
     }
 

@@ -30,7 +30,7 @@ pub struct SpecOutline {
     pub short_name: String,
     /// Equal for specs that differ at most in their replicas and forced restarts.
     pub state: Fingerprint,
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     /// The image as its stack file names it.
     pub stack_image: Option<String>,
     pub content: SpecContent,

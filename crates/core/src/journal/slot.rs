@@ -357,9 +357,9 @@ impl SlotContent {
         let mut all = self.orders();
         all.push(order);
         let newest = all.split_off(all.len().saturating_sub(MOST));
-        let line = |one: &OperatorCommandEntry| {
-            let by: String = one.by.replace('|', " ").chars().take(NAME).collect();
-            format!("{}/{}/{by}", one.at.0, one.order)
+        let line = |order: &OperatorCommandEntry| {
+            let by: String = order.by.replace('|', " ").chars().take(NAME).collect();
+            format!("{}/{}/{by}", order.at.0, order.order)
         };
         self.extra.insert(LABEL.to_owned(), newest.iter().map(line).collect::<Vec<_>>().join("|"));
     }

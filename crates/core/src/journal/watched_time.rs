@@ -30,7 +30,7 @@ pub struct UnwatchedTime {
 /// a second.
 pub fn unwatched(mut watched: Vec<WatchedTime>, now: Time) -> Vec<UnwatchedTime> {
     // The clock was ahead then, or was put back: until when it watched is not known.
-    watched.retain(|one| one.from <= now);
+    watched.retain(|time| time.from <= now);
     for one in &mut watched {
         if one.until.since(now) >= SILENT {
             one.until = one.from;

@@ -47,7 +47,7 @@ pub fn images_of(world: &World, facts: &Facts, group: &GroupKey, key: &PinScope,
     let mut images = Vec::new();
     for service in world.members(group).filter(|service| covers(key, group, service)) {
         images.push(service.image().to_owned());
-        images.extend(earlier(world, service, facts, now).into_iter().map(|had| had.places.image));
+        images.extend(earlier(world, service, facts, now).into_iter().map(|had| had.editable_fields.image));
     }
     images
 }
@@ -77,7 +77,7 @@ pub fn complete(
     // Only a digest means the same in every service.
     if short_digest.is_some() || known.is_empty() {
         let services = world.into_iter().flat_map(|world| world.services.values());
-        let specs = services.flat_map(|service| service.previous.iter().chain([&service.places]));
+        let specs = services.flat_map(|service| service.previous.iter().chain([&service.editable_fields]));
         known.extend(specs.map(|spec| spec.image.clone()));
     }
     match (short_digest, text.split_once('@')) {

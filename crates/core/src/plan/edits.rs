@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn unknown_platforms_are_removed_never_guessed() {
-        let mut now = sample::places("r/a:1");
+        let mut now = sample::editable_fields("r/a:1");
         now.platforms = place(PLATFORMS, Some(serde_json::json!([{"Architecture": "arm64", "OS": "linux"}])), false);
         let edits = edits(&now, &with_image(&now, "r/a:2", None));
         assert_eq!(edits.len(), 2);

@@ -102,7 +102,8 @@ impl Hotfix {
     pub fn cpu(text: &str) -> Result<Self, String> {
         let number = text.trim();
         // A gigabyte has as many bytes as a CPU has shares.
-        let shares = size::read(&format!("0{number}gb")).filter(|_| number.contains(|one: char| one.is_ascii_digit()));
+        let shares = size::read(&format!("0{number}gb"))
+            .filter(|_| number.contains(|character: char| character.is_ascii_digit()));
         match shares {
             Some(shares) if shares == 0 || (CPU / 100..=CPU * 1024).contains(&shares) => Ok(Self::LimitCpu(shares)),
             _ => Err(format!("`{}` is not a number of CPUs from 0.01 to 1024, or 0 for no limit", clean(text))),

@@ -240,10 +240,9 @@ impl Plan {
     }
 
     fn dead_ends(&self) -> impl Iterator<Item = &String> {
-        let found = self
-            .findings
-            .iter()
-            .filter(|one| self.kind == PlanKind::Rollback && (one.is(Code::NoWayBack) || one.is(Code::NothingToDo)));
+        let found = self.findings.iter().filter(|finding| {
+            self.kind == PlanKind::Rollback && (finding.is(Code::NoWayBack) || finding.is(Code::NothingToDo))
+        });
         found.flat_map(|finding| &finding.services)
     }
 

@@ -153,8 +153,8 @@ pub fn needs_stop_first(service: &Service) -> bool {
 }
 
 /// Returns whether the update policy in these fields has the order start-first; `None` if they have no policy.
-pub(crate) fn has_start_first(places: &EditableFields) -> Option<bool> {
-    Some(places.update.as_ref()?.value.as_ref()?.get("Order").is_some_and(|order| order == "start-first"))
+pub(crate) fn has_start_first(editable_fields: &EditableFields) -> Option<bool> {
+    Some(editable_fields.update.as_ref()?.value.as_ref()?.get("Order").is_some_and(|order| order == "start-first"))
 }
 
 /// Returns what `GET /services/{id}?insertDefaults=true` shows for a service without an update policy.
@@ -167,14 +167,14 @@ pub(crate) fn default_policy(order: &str) -> serde_json::Value {
 /// Returns the fields with the order of the update policy set. If there is no policy, the
 /// engine's defaults are written out in full: with the order alone, the engine would replace all tasks at
 /// once (Docker Engine 20.10).
-pub(crate) fn with_order(places: &EditableFields, order: &str) -> EditableFields {
-    let Some(now) = &places.update else { return places.clone() };
+pub(crate) fn with_order(editable_fields: &EditableFields, order: &str) -> EditableFields {
+    let Some(now) = &editable_fields.update else { return editable_fields.clone() };
     let mut value = match &now.value {
         Some(value) if value.is_object() => value.clone(),
         _ => default_policy(order),
     };
     value["Order"] = order.into();
-    EditableFields { update: Some(SpecField { value: Some(value), ..now.clone() }), ..places.clone() }
+    EditableFields { update: Some(SpecField { value: Some(value), ..now.clone() }), ..editable_fields.clone() }
 }
 
 #[cfg(test)]
@@ -185,10 +185,10 @@ mod tests {
 
     #[test]
     fn start_first_writes_the_whole_policy() {
-        let places = sample::places("r/a:1");
-        let value = with_order(&places, "start-first").update.unwrap().value.unwrap();
+        let editable_fields = sample::editable_fields("r/a:1");
+        let value = with_order(&editable_fields, "start-first").update.unwrap().value.unwrap();
         assert_eq!((&value["Parallelism"], &value["Order"]), (&1.into(), &"start-first".into()));
-        let mut own = places;
+        let mut own = editable_fields;
         own.update.as_mut().unwrap().value = Some(serde_json::json!({"Parallelism": 3, "Order": "stop-first"}));
         let value = with_order(&own, "start-first").update.unwrap().value.unwrap();
         assert_eq!(

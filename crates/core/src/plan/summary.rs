@@ -108,7 +108,7 @@ impl Plan {
 
     /// Describes a plan that takes no step: `pins only`, or `accept what is back in shop_api`.
     pub(crate) fn describe_without_steps(&self) -> String {
-        let names: Vec<&str> = self.accepts.iter().map(|one| one.name.as_str()).collect();
+        let names: Vec<&str> = self.accepts.iter().map(|acceptance| acceptance.name.as_str()).collect();
         if names.is_empty() {
             return self.ends_hold.as_ref().map_or_else(|| "pins only".to_owned(), super::EndedHold::describe);
         }

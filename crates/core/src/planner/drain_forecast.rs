@@ -88,7 +88,7 @@ impl<'a> DrainForecast<'a> {
         if was_failing && fate == TaskFate::Moves {
             "the change does not wait for its replacement".clone_into(&mut why);
         }
-        let is_changed = has_successor && !matches_target(task, service, &service.places);
+        let is_changed = has_successor && !matches_target(task, service, &service.editable_fields);
         TaskForecast {
             task: task.id.clone(),
             service: service.name.clone(),
@@ -144,7 +144,7 @@ impl<'a> DrainForecast<'a> {
     /// Returns whether the successors of a service's tasks find another node.
     fn fit(&self, service: &Service) -> (TaskFate, String) {
         let nodes = || self.world.nodes.values().filter(|node| !self.leaving.contains(&node.id));
-        let refusal = |node| self.loads.refusal(node, service, &service.places, OwnTasks::Stay);
+        let refusal = |node| self.loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay);
         let open: Vec<&Node> = nodes().filter(|node| refusal(node).is_none()).collect();
         if open.is_empty() {
             let refusals: Vec<_> = nodes().filter_map(|node| Some((node, refusal(node)?))).collect();
@@ -171,7 +171,7 @@ impl<'a> DrainForecast<'a> {
         let instances = self.world.members(&group);
         let instances = instances.filter(|other| is_postgres(other) && member_of(other) == member);
         let stays = |task: &&Task| task.node.as_ref().is_some_and(|node| !self.leaving.contains(node));
-        let tasks = instances.flat_map(|one| self.world.tasks(&one.id));
+        let tasks = instances.flat_map(|instance| self.world.tasks(&instance.id));
         let running: Vec<&Task> = tasks.filter(|task| task.state == TaskState::Running).filter(stays).collect();
         let responds = |task: &Task| {
             let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
@@ -205,7 +205,7 @@ fn attempts(count: u64) -> String {
 
 fn has_same_spec(one: &Task, other: &Task) -> bool {
     let rest = one.rest.as_ref().zip(other.rest.as_ref()).is_none_or(|(one, other)| one == other);
-    one.image == other.image && rest && one.places.force.value == other.places.force.value
+    one.image == other.image && rest && one.editable_fields.force.value == other.editable_fields.force.value
 }
 
 /// Returns the known tasks that are to run on a node, with their services: those that run or start, and those that wait there

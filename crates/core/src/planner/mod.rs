@@ -230,10 +230,10 @@ mod tests {
                 continue;
             }
             let mut service = world.services[&step.image().unwrap().service].clone();
-            service.previous = Some(service.places.clone());
-            service.places.image.clone_from(&step.image().unwrap().to.image);
+            service.previous = Some(service.editable_fields.clone());
+            service.editable_fields.image.clone_from(&step.image().unwrap().to.image);
             for edit in step.edits().iter().filter(|edit| edit.path.ends_with("Platforms")) {
-                service.places.platforms.value.clone_from(&edit.after);
+                service.editable_fields.platforms.value.clone_from(&edit.after);
             }
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         }
@@ -404,21 +404,21 @@ mod tests {
     fn changed_elsewhere_goes_to_the_engines_previous_spec() {
         let mut world = world();
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.previous = Some(service.places.clone());
-        service.places.image = "r.io/pg:bad".into();
+        service.previous = Some(service.editable_fields.clone());
+        service.editable_fields.image = "r.io/pg:bad".into();
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         let ask = |world: &World| way_back(world, &Facts::default(), &world.services["pg-n2-c-id"]);
         assert_eq!(ask(&world), TargetSearch::Needs([FactQuery::Tasks("pg-n2-c-id".into())].into()));
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
         let TargetSearch::Found(way) = ask(&world) else { panic!() };
-        assert_eq!(way.places.image, OLD, "the other instances run it");
+        assert_eq!(way.editable_fields.image, OLD, "the other instances run it");
         let others = world.services.keys().filter(|id| **id != service.id).cloned().collect();
         world.apply(Observation::GoneServices(others), sample::NOW);
         assert_eq!(ask(&world), TargetSearch::NoneKnown, "a spec that was only written is no proof of a run");
         let ran = sample::task("old", &sample::service("pg-n2-c", OLD), "c", TaskState::Shutdown, 500);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
         let TargetSearch::Found(way) = ask(&world) else { panic!() };
-        assert_eq!((way.places.image.as_str(), way.source), (OLD, CandidateSource::EnginePrevious));
+        assert_eq!((way.editable_fields.image.as_str(), way.source), (OLD, CandidateSource::EnginePrevious));
     }
 
     #[test]
@@ -428,13 +428,13 @@ mod tests {
         let mut waits = sample::task("w", &sample::service("pg-n2-c", "r.io/pg:2"), "c", TaskState::Pending, 300);
         let mut old = sample::task("o", &sample::service("pg-n2-c", OLD), "c", TaskState::Shutdown, 500);
         (waits.desired, old.desired) = (TaskState::Shutdown, TaskState::Shutdown);
-        service.places.image = "r.io/pg:3".into();
-        service.previous = Some(sample::places("r.io/pg:2"));
+        service.editable_fields.image = "r.io/pg:3".into();
+        service.previous = Some(sample::editable_fields("r.io/pg:2"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![waits, old] }, sample::NOW);
         let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
         assert_eq!(
-            (way.places.image.as_str(), way.source),
+            (way.editable_fields.image.as_str(), way.source),
             (OLD, CandidateSource::OldTask),
             "its task only waited for a node"
         );
@@ -454,12 +454,12 @@ mod tests {
             task("bad", "r.io/pg:bad", TaskState::Rejected, 300),
             task("new", "r.io/pg:3", TaskState::Running, 100),
         ];
-        service.places.image = "r.io/pg:3".into();
-        service.previous = Some(sample::places("r.io/pg:bad"));
+        service.editable_fields.image = "r.io/pg:3".into();
+        service.previous = Some(sample::editable_fields("r.io/pg:bad"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
         let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
-        assert_eq!((way.places.image.as_str(), way.source), (OLD, CandidateSource::OldTask));
+        assert_eq!((way.editable_fields.image.as_str(), way.source), (OLD, CandidateSource::OldTask));
     }
 
     #[test]
@@ -528,8 +528,8 @@ mod tests {
         let mut service = world.services["pg-n2-c-id"].clone();
         (service.policy.start_first, service.needs.max_per_node) = (true, 1);
         let runs = sample::task("runs", &service, "c", TaskState::Running, 3600);
-        service.previous = Some(service.places.clone());
-        service.places.image = "r.io/pg:bad".into();
+        service.previous = Some(service.editable_fields.clone());
+        service.editable_fields.image = "r.io/pg:bad".into();
         let waits = Task { node: None, ..sample::task("waits", &service, "c", TaskState::Pending, 60) };
         let id = service.id.clone();
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
@@ -570,8 +570,8 @@ mod tests {
         let mut world = world();
         let facts = facts(&[(OLD, "1")]);
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.previous = Some(crate::swarm::EditableFields { update: None, ..service.places.clone() });
-        service.places.image = "new.io/pg:2".into();
+        service.previous = Some(crate::swarm::EditableFields { update: None, ..service.editable_fields.clone() });
+        service.editable_fields.image = "new.io/pg:2".into();
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         let ran = sample::task("old", &sample::service("pg-n2-c", OLD), "c", crate::swarm::TaskState::Shutdown, 500);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
@@ -598,14 +598,14 @@ mod tests {
         // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
         carry_out(&mut world, &plan, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.places.update.as_mut().unwrap().value.clone_from(&edit.after);
+        service.editable_fields.update.as_mut().unwrap().value.clone_from(&edit.after);
         service.policy.start_first = true;
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         let back = planned(&world, &facts, &back(Scope::Group), &PlanOptions::default());
         let undone = back.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((undone.before.as_ref(), undone.after.as_ref()), (edit.after.as_ref(), None));
         // If two tasks would clash, start-first is not used, and a note says so.
-        service.places = sample::places(OLD);
+        service.editable_fields = sample::editable_fields(OLD);
         (service.exclusive, service.policy.start_first) = (true, false);
         for service in [service, instance] {
             let mut world = self::world();
@@ -625,7 +625,7 @@ mod tests {
         let mut world = world();
         let mut service = world.services["pg-n2-c-id"].clone();
         let pinned = format!("{OLD}@{}", digest("1"));
-        service.places.image.clone_from(&pinned);
+        service.editable_fields.image.clone_from(&pinned);
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         let facts = facts(&[(&pinned, "1"), (OLD, "2")]);
         let one = || Scope::Service("pg-n2-c".into());
@@ -680,7 +680,7 @@ mod tests {
             planned(&world, &with, &redeploy(Scope::Member("n2".into()), RedeployImage::Same), &PlanOptions::default());
         carry_out(&mut world, &anew, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.places.force.value = Some(1.into());
+        service.editable_fields.force.value = Some(1.into());
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         let back = planned(&world, &with, &back(Scope::Member("n2".into())), &PlanOptions::default());
         assert_eq!(back.steps[0].image().unwrap().to.image, OLD, "not to what runs already: {:?}", back.steps[0]);
@@ -692,7 +692,7 @@ mod tests {
     fn a_tag_chosen_from_the_registry_is_no_claim_of_the_journal() {
         let mut world = world();
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.places.image = "r.io/pg:1.3.0-std-1".into();
+        service.editable_fields.image = "r.io/pg:1.3.0-std-1".into();
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
         let mut facts = facts(&[("r.io/pg:1.4.0-std-1", "4")]);
@@ -753,7 +753,7 @@ mod tests {
         carry_out(&mut world, &forward, ChangeState::Done, "dd");
         let describe = |world: &World| {
             let entry = world.history(&group()).newest().unwrap();
-            crate::history::TimelineEntry::Change(entry).describe()
+            crate::history::HistoryEntry::Change(entry).describe()
         };
         let back = plan(&back(Scope::Group), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &back, ChangeState::Done, "dd");
@@ -778,7 +778,7 @@ mod tests {
         let mut world = world();
         let facts = facts(&[("r.io/pg:old", "2")]);
         let mut service = world.services["pg-n2-c-id"].clone();
-        service.previous = Some(sample::places("r.io/pg:old"));
+        service.previous = Some(sample::editable_fields("r.io/pg:old"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
         let to = Some(RollbackChoice::Image("old".into()));
@@ -793,7 +793,7 @@ mod tests {
         let mut world = world();
         let mut ran = |name: &str| {
             let mut service = world.services[name].clone();
-            service.places.image = format!("r.io/pg:2@{}", digest("2").as_str());
+            service.editable_fields.image = format!("r.io/pg:2@{}", digest("2").as_str());
             let task = sample::task("old", &service, "c", TaskState::Shutdown, 900);
             world.apply(Observation::Tasks { service: service.id, tasks: vec![task] }, sample::NOW);
             plan(&pin("image = \"r.io/pg:2\"\n"), &world, &facts(&[("r.io/pg:2", "2"), (OLD, "1")]), sample::NOW).plan
@@ -823,10 +823,10 @@ mod tests {
         let mut world = world();
         let mut service = world.services["pg-n2-c-id"].clone();
         service.mode = ServiceMode::Replicated(3);
-        service.places.image = format!("{OLD}@{}", digest("1").as_str());
+        service.editable_fields.image = format!("{OLD}@{}", digest("1").as_str());
         let old = service.clone();
-        service.previous = Some(service.places.clone());
-        service.places.image = "r.io/pg:bad".into();
+        service.previous = Some(service.editable_fields.clone());
+        service.editable_fields.image = "r.io/pg:bad".into();
         let mut tasks: Vec<Task> =
             ["1", "2"].iter().map(|id| sample::task(id, &old, "c", TaskState::Running, 900)).collect();
         tasks.push(sample::task("3", &service, "c", TaskState::Failed, 9));

@@ -13,7 +13,7 @@ use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, ConcernKind};
 use crate::diagnosis::erring::Erring;
 use crate::diagnosis::running_logs;
-use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
+use crate::history::{Episode, HistoryEntry, episodes, incident_entries, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
@@ -99,7 +99,7 @@ pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'
 
 /// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
 pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
-    let is_recent = |entry: &&ChangeEntry| TimelineEntry::Change(entry).at() >= Some(period.since);
+    let is_recent = |entry: &&ChangeEntry| HistoryEntry::Change(entry).at() >= Some(period.since);
     world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
 }
 
@@ -152,12 +152,12 @@ impl Handover {
             open: open(world, only, period),
             ..Self::default()
         };
-        let mut entries = incident_timeline(world, only);
+        let mut entries = incident_entries(world, only);
         entries.retain(|entry| entry.until() >= Some(period.since));
         // Each service of a deploy gets its line: a reader cannot unfold anything.
         let mut unfolded = Vec::new();
         for mut episode in episodes(&entries) {
-            if matches!(episode.entry, TimelineEntry::Event(event) if event.service().is_some()) {
+            if matches!(episode.entry, HistoryEntry::Event(event) if event.service().is_some()) {
                 unfolded.extend(episode.parts.drain(..).map(|entry| Episode { entry, parts: Vec::new() }));
             }
             unfolded.push(episode);
@@ -165,7 +165,7 @@ impl Handover {
         let mut times = Vec::new();
         for episode in unfolded.iter().rev() {
             match episode.entry {
-                TimelineEntry::Gap(gap) => {
+                HistoryEntry::Gap(gap) => {
                     let from = gap.from.unwrap_or(period.since).max(period.since);
                     let (from, until) = (period.clock(from), period.clock(gap.until));
                     all.unwatched.push(if from == until {
@@ -183,8 +183,8 @@ impl Handover {
                     times.push(entry.at());
                     all.weights.push(match entry {
                         _ if went_back(&entry) => None,
-                        TimelineEntry::Change(_) => Some(Weight::Change),
-                        TimelineEntry::Event(event) if !event.is_incident() => Some(Weight::Event),
+                        HistoryEntry::Change(_) => Some(Weight::Change),
+                        HistoryEntry::Event(event) if !event.is_incident() => Some(Weight::Event),
                         _ => Some(Weight::Trouble),
                     });
                 }
@@ -369,22 +369,22 @@ fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
 }
 
 /// Returns whether an entry is a rollback, or a change of which something was rolled back.
-fn went_back(entry: &TimelineEntry<'_>) -> bool {
+fn went_back(entry: &HistoryEntry<'_>) -> bool {
     match entry {
-        TimelineEntry::Change(change) => {
+        HistoryEntry::Change(change) => {
             let labels = &change.slot.labels;
             let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.goes_back());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
                 || (0..labels.units.len()).any(|at| change.went_back(at))
         }
-        TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
-        TimelineEntry::Gap(_) => false,
+        HistoryEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
+        HistoryEntry::Gap(_) => false,
     }
 }
 
 /// Names what a change took back itself: it may not have reached the rest.
-fn steps_back(entry: &TimelineEntry<'_>) -> String {
+fn steps_back(entry: &HistoryEntry<'_>) -> String {
     let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
         return String::new();
     };

@@ -275,7 +275,7 @@ fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
     let later = history.iter().filter(|other| other.slot == task.slot && other.created > task.created);
     later.min_by_key(|other| other.created).is_some_and(|next| {
         let differs = next.image != task.image
-            || next.places.force_count() != task.places.force_count()
+            || next.editable_fields.force_count() != task.editable_fields.force_count()
             || next.rest.as_ref().zip(task.rest.as_ref()).is_some_and(|(next, own)| next != own);
         differs && left.is_none_or(|left| next.created < Some(left))
     })

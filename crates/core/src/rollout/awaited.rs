@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{EditedFieldsState, ServiceObservation, Verdict};
+use super::{Convergence, EditedFieldsState, ServiceObservation};
 use crate::change::Wait;
 use crate::history::{DockerRollback, Outages, Together};
 use crate::plan::Direction;
@@ -138,26 +138,28 @@ impl AwaitedDeploy {
         let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
         let state = world.state(id);
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
-            Verdict::Converged if let Some(surplus) = timeline.surplus() => Standing::Repeated(surplus),
-            Verdict::Pending(Wait::FurtherRun) => Standing::Waits(Wait::FurtherRun),
+            Convergence::Converged if let Some(surplus) = timeline.surplus() => Standing::Repeated(surplus),
+            Convergence::Pending(Wait::FurtherRun) => Standing::Waits(Wait::FurtherRun),
             // Only the engine counts the completed tasks of a job without those of its earlier runs.
             _ if service.mode.is_job() && state == HealthState::Finished => Standing::Completed,
             // Nothing more will happen, or only in the next period.
-            Verdict::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
+            Convergence::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
                 Standing::Failed(look.describe(task).why)
             }
-            Verdict::Converged if timeline.workload != Workload::Server && !state.is_trouble() => Standing::Completed,
-            Verdict::Converged if look.steady < settle => Standing::Settles(settle),
-            Verdict::Converged if let Some(doubt) = repair.doubt(settle).and(repair.doubt(look.steady)) => {
+            Convergence::Converged if timeline.workload != Workload::Server && !state.is_trouble() => {
+                Standing::Completed
+            }
+            Convergence::Converged if look.steady < settle => Standing::Settles(settle),
+            Convergence::Converged if let Some(doubt) = repair.doubt(settle).and(repair.doubt(look.steady)) => {
                 Standing::TooEarly(doubt)
             }
-            Verdict::Converged => Standing::Works(settle),
-            Verdict::Pending(wait) => Standing::Waits(wait),
-            Verdict::Failed { cause, .. } | Verdict::RolledBackByEngine(cause) => Standing::Failed(cause.why),
-            Verdict::PausedWithoutFault(cause) => {
+            Convergence::Converged => Standing::Works(settle),
+            Convergence::Pending(wait) => Standing::Waits(wait),
+            Convergence::Failed { cause, .. } | Convergence::RolledBackByEngine(cause) => Standing::Failed(cause.why),
+            Convergence::PausedWithoutFault(cause) => {
                 Standing::Paused(format!("the engine paused the rollout: {}", cause.why))
             }
-            Verdict::Superseded { what } => Standing::Failed(what),
+            Convergence::Superseded { what } => Standing::Failed(what),
         };
         awaited.is_starting = !matches!(standing, Standing::Works(_) | Standing::Completed | Standing::Repeated(_))
             && look.failure().is_none();

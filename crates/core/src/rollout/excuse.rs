@@ -12,7 +12,7 @@ use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::reason::{Reason, reports_out_of_memory};
 use crate::swarm::{ServiceMode, Task};
 use crate::time::span;
-use crate::timeline::limits::PATIENCE;
+use crate::timeline::limits::DEFAULT_WAIT;
 
 /// A failed task of a step.
 #[derive(Clone, Copy)]
@@ -87,7 +87,7 @@ impl Crash<'_> {
         let timeline = self.look.timeline();
         let has_tries = timeline.failed_attempts(self.task) < TRIES as u64;
         let is_by_node = has_tries && self.task.reason() == Reason::Network;
-        if !timeline.is_retried(self.task) || self.look.service.restart_delay > self.parts.stuck.max(PATIENCE) {
+        if !timeline.is_retried(self.task) || self.look.service.restart_delay > self.parts.stuck.max(DEFAULT_WAIT) {
             return (is_by_node && self.look.service.mode == ServiceMode::ReplicatedJob(1)).then_some(Excuse::Restart);
         }
         if self.step.is_job() {

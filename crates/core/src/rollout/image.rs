@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use crate::change::{NextTask, Wait};
 use crate::plan::Direction;
-use crate::rollout::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken};
+use crate::rollout::{Convergence, EditedFieldsState, OTHER_REVISION, ServiceObservation, overtaken};
 use crate::swarm::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
 use crate::text::Problem;
@@ -18,7 +18,7 @@ use crate::timeline::limits::SLACK;
 const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
 /// Judges the rollout of a step from one observation.
-pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
+pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
     let service = look.service;
     let state = service.update.as_ref().map(|update| &update.state);
     let rolls = matches!(
@@ -27,71 +27,71 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
     );
     match look.spot {
         // Its next run may be a day away.
-        EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Verdict::Converged,
+        EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Convergence::Converged,
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
             let what = format!("another tool rolled it back to {} (`docker service rollback`)", service.image());
-            Verdict::Superseded { what }
+            Convergence::Superseded { what }
         }
-        _ if state == Some(&UpdateState::RollbackStarted) => Verdict::Pending(Wait::EngineRollsBack),
+        _ if state == Some(&UpdateState::RollbackStarted) => Convergence::Pending(Wait::EngineRollsBack),
         EditedFieldsState::Origin if rolls => {
             let ended = look.failure().or_else(|| look.interrupted().chain(look.completed()).next());
-            Verdict::RolledBackByEngine(ended.map_or_else(|| look.message(), |task| look.describe(task)))
+            Convergence::RolledBackByEngine(ended.map_or_else(|| look.message(), |task| look.describe(task)))
         }
         _ if look.template.is_some() && service.image() == look.target => {
-            Verdict::Superseded { what: OTHER_REVISION.to_owned() }
+            Convergence::Superseded { what: OTHER_REVISION.to_owned() }
         }
-        EditedFieldsState::Origin => Verdict::Superseded {
+        EditedFieldsState::Origin => Convergence::Superseded {
             what: format!("another tool set it back to {}, which it ran before", service.image()),
         },
-        EditedFieldsState::Diverged => Verdict::Superseded { what: overtaken(service, look.target) },
+        EditedFieldsState::Diverged => Convergence::Superseded { what: overtaken(service, look.target) },
     }
 }
 
 /// Judges a rollout in which `crash` and others were excused. The engine may have paused for them, and goes on only when it is told
 /// to: that is once the new tasks have stayed up for `settle`.
-pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: Duration) -> Verdict {
+pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: Duration) -> Convergence {
     let is_paused = look.spot == EditedFieldsState::Target && look.service.is_rollout_paused();
     if !is_paused || look.failure().is_some() || look.has_run_to_its_end() {
         return match assess_image(look) {
             // That is the restart delay.
-            Verdict::Pending(Wait::Tasks { up: 0, next: None | Some(NextTask::AfterOldTask), .. }) => {
-                Verdict::Pending(Wait::Recovery)
+            Convergence::Pending(Wait::Tasks { up: 0, next: None | Some(NextTask::AfterOldTask), .. }) => {
+                Convergence::Pending(Wait::Recovery)
             }
             verdict => verdict,
         };
     }
     match look.running_job() {
-        Some(wait) => Verdict::Pending(wait),
-        None if look.up().is_empty() || look.steady < settle => Verdict::Pending(Wait::Recovery),
+        Some(wait) => Convergence::Pending(wait),
+        None if look.up().is_empty() || look.steady < settle => Convergence::Pending(Wait::Recovery),
         None => paused_without_fault(look, crash.clone()),
     }
 }
 
 /// Judges the first tasks of a held rollout, by what they run alone: the engine's state is `updating`, or gone after a fence.
-pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Verdict {
+pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Convergence {
     let up = look.up().len() as u64;
     let wanted = look.wanted().map_or(tasks, |wanted| wanted.min(tasks));
     match look.failure() {
         _ if look.spot != EditedFieldsState::Target || !look.service.is_held() => assess_image(look),
-        Some(task) => Verdict::failed(look.describe(task)),
-        None if look.has_task_coming() => Verdict::Pending(look.missing(up, wanted.max(up + 1))),
-        None if up < wanted => Verdict::Pending(Wait::FirstTasks { up, wanted }),
-        None => Verdict::Converged,
+        Some(task) => Convergence::failed(look.describe(task)),
+        None if look.has_task_coming() => Convergence::Pending(look.missing(up, wanted.max(up + 1))),
+        None if up < wanted => Convergence::Pending(Wait::FirstTasks { up, wanted }),
+        None => Convergence::Converged,
     }
 }
 
 /// Judges a step whose spec is the target: by its tasks, and by the engine's update state where that
 /// reports a stop.
-fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {
+fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Convergence {
     let stops = look.service.policy.on_failure == FailureAction::Rollback && look.may_be_rolling();
     let lying = state == Some(&UpdateState::RollbackCompleted) && look.direction == Direction::Forward;
     if let Some(task) = look.failure() {
         let cause = look.describe(task);
         if stops {
-            return Verdict::Pending(Wait::EngineWillRollBack { failure: cause.why });
+            return Convergence::Pending(Wait::EngineWillRollBack { failure: cause.why });
         }
-        return Verdict::Failed { cause, sequel: lying.then_some(STILL_NEW) };
+        return Convergence::Failed { cause, sequel: lying.then_some(STILL_NEW) };
     }
     match state {
         Some(UpdateState::Paused | UpdateState::RollbackPaused) if !look.has_run_to_its_end() => {
@@ -100,28 +100,28 @@ fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdic
                 (Some(task), _) => paused_without_fault(look, look.describe(task)),
                 (None, Some(task)) => paused_by_its_end(look, task),
                 (None, None) if let Some(cause) = look.stop_behind_pause() => paused_without_fault(look, cause),
-                (None, None) => Verdict::failed(look.message()),
+                (None, None) => Convergence::failed(look.message()),
             }
         }
-        Some(UpdateState::RollbackStarted) => Verdict::Pending(Wait::EngineRollsBack),
+        Some(UpdateState::RollbackStarted) => Convergence::Pending(Wait::EngineRollsBack),
         Some(UpdateState::RollbackCompleted) if lying && look.since.is_none() => {
-            Verdict::failed(Problem { why: STILL_NEW.to_owned(), ..look.message() })
+            Convergence::failed(Problem { why: STILL_NEW.to_owned(), ..look.message() })
         }
-        _ => outstanding(look, state).map_or(Verdict::Converged, Verdict::Pending),
+        _ => outstanding(look, state).map_or(Convergence::Converged, Convergence::Pending),
     }
 }
 
 /// Judges an update that the engine paused for a cause that is no fault of the target. The engine ignores a write of the
 /// same spec until the tasks it has made run and their monitor period is over (seen on 28.5).
-fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Verdict {
+fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Convergence {
     let starts = |task: &Task| {
         look.is_fresh(task) && task.desired <= TaskState::Running && !matches!(task.state, TaskState::Running)
     };
     let policy = &look.service.policy;
     if look.tasks.iter().any(starts) || look.steady < policy.monitor + policy.delay + LATE {
-        return Verdict::Pending(Wait::PausedWithoutFault { cause: cause.why });
+        return Convergence::Pending(Wait::PausedWithoutFault { cause: cause.why });
     }
-    Verdict::PausedWithoutFault(cause)
+    Convergence::PausedWithoutFault(cause)
 }
 
 /// Returns what a step without a failed task waits for. It has converged when all desired tasks are new and run on
@@ -164,13 +164,13 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
 }
 
 /// Judges an update that the engine paused because `task` completed, while other slots have not run the target yet.
-fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Verdict {
+fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Convergence {
     let cause = look.describe(task);
     // A continued rollback of the engine is an update, which it would roll back.
     let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
     // Old tasks that still run may be servers, which would all end.
     if look.old().is_some() || must_stay {
-        return Verdict::Failed { cause, sequel: Some("the engine paused the rollout") };
+        return Convergence::Failed { cause, sequel: Some("the engine paused the rollout") };
     }
     paused_without_fault(look, cause)
 }
@@ -216,7 +216,7 @@ mod tests {
 
         fn at(mut self, spot: EditedFieldsState, image: &str) -> Self {
             self.spot = spot;
-            self.service.places.image = image.into();
+            self.service.editable_fields.image = image.into();
             self
         }
 
@@ -225,7 +225,7 @@ mod tests {
             self
         }
 
-        fn verdict(&self) -> Verdict {
+        fn verdict(&self) -> Convergence {
             let nodes = self.nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
             let known = BTreeSet::from(["known".to_owned()]);
             assess_image(&ServiceObservation {
@@ -247,14 +247,14 @@ mod tests {
 
         fn waits(&self) -> (String, bool) {
             match self.verdict() {
-                Verdict::Pending(wait) => (wait.to_string(), wait.is_stuck()),
+                Convergence::Pending(wait) => (wait.to_string(), wait.is_stuck()),
                 other => panic!("{other:?}"),
             }
         }
 
         fn fails(&self) -> String {
             match self.verdict() {
-                Verdict::Failed { cause, sequel } => {
+                Convergence::Failed { cause, sequel } => {
                     sequel.map_or(cause.why.clone(), |sequel| format!("{}; {sequel}", cause.why))
                 }
                 other => panic!("{other:?}"),
@@ -274,7 +274,7 @@ mod tests {
     #[test]
     fn completed_is_not_healthy() {
         let done = |tasks| Scene::of(Some(UpdateState::Completed), tasks);
-        assert_eq!(done(up()).verdict(), Verdict::Converged);
+        assert_eq!(done(up()).verdict(), Convergence::Converged);
         assert_eq!(
             done(Vec::new()).waits().0,
             "0 of 2 tasks run as planned",
@@ -284,9 +284,9 @@ mod tests {
         let crashed = vec![up()[0].clone(), task("2", NEW, TaskState::Failed, 20)];
         assert!(done(crashed).fails().starts_with("failed on a: "));
         let before = [up(), vec![task("0", NEW, TaskState::Failed, 900)]].concat();
-        assert_eq!(done(before).verdict(), Verdict::Converged, "a failure from before the update is none of ours");
+        assert_eq!(done(before).verdict(), Convergence::Converged, "a failure from before the update is none of ours");
         let known = [up(), vec![task("known", NEW, TaskState::Failed, 1)]].concat();
-        assert_eq!(done(known).verdict(), Verdict::Converged);
+        assert_eq!(done(known).verdict(), Convergence::Converged);
         let ended = vec![up()[0].clone(), task("2", NEW, TaskState::Complete, 20)];
         assert!(done(ended).fails().contains("exited with code 0"), "it should run on");
     }
@@ -314,18 +314,18 @@ mod tests {
         assert!(paused.1 && paused.0.contains("accepts no new tasks, and still has the old one"), "{paused:?}");
         let stopping = task("3", OLD, TaskState::Running, 900);
         let leaving = [up(), vec![Task { desired: TaskState::Shutdown, ..stopping }]].concat();
-        assert_eq!(seen(&|_| (), leaving).verdict(), Verdict::Converged, "told to stop: 3/2 by its count");
+        assert_eq!(seen(&|_| (), leaving).verdict(), Convergence::Converged, "told to stop: 3/2 by its count");
     }
 
     #[test]
     fn no_word_of_the_engine_is_no_obstacle() {
-        assert_eq!(Scene::of(None, up()).verdict(), Verdict::Converged);
+        assert_eq!(Scene::of(None, up()).verdict(), Convergence::Converged);
         let watched = Scene::of(Some(UpdateState::Updating), up());
         assert!(!watched.waits().1);
         // If the leader is lost during a rollout, the update state is never cleared.
-        assert_eq!(watched.with(|scene| scene.steady = 16).verdict(), Verdict::Converged);
+        assert_eq!(watched.with(|scene| scene.steady = 16).verdict(), Convergence::Converged);
         let scaled = Scene::of(None, Vec::new()).with(|scene| scene.service.mode = ServiceMode::Replicated(0));
-        assert_eq!(scaled.verdict(), Verdict::Converged);
+        assert_eq!(scaled.verdict(), Convergence::Converged);
     }
 
     #[test]
@@ -371,14 +371,16 @@ mod tests {
         let gone = auto(Some(UpdateState::RollbackStarted), failed()).at(EditedFieldsState::Origin, OLD);
         assert_eq!(gone.waits().0, "the engine is rolling it back");
         let back = auto(Some(UpdateState::RollbackCompleted), failed()).at(EditedFieldsState::Origin, OLD);
-        assert!(matches!(back.verdict(), Verdict::RolledBackByEngine(cause) if cause.why.starts_with("failed on a")));
+        assert!(
+            matches!(back.verdict(), Convergence::RolledBackByEngine(cause) if cause.why.starts_with("failed on a"))
+        );
         let lying = auto(Some(UpdateState::RollbackCompleted), failed());
         assert!(lying.fails().contains("the new image is still in the spec"));
         let lying = auto(Some(UpdateState::RollbackCompleted), Vec::new()).with(|scene| scene.since = None);
         assert!(lying.fails().contains("still in the spec"));
         // On the way back, this is how the engine's own rollback ends when all is well.
         let returned = auto(Some(UpdateState::RollbackCompleted), up()).with(|scene| scene.direction = Direction::Back);
-        assert_eq!(returned.verdict(), Verdict::Converged);
+        assert_eq!(returned.verdict(), Convergence::Converged);
     }
 
     #[test]
@@ -391,7 +393,7 @@ mod tests {
     #[test]
     fn somebody_else() {
         let what = |scene: &Scene| match scene.verdict() {
-            Verdict::Superseded { what } => what,
+            Convergence::Superseded { what } => what,
             other => panic!("{other:?}"),
         };
         let other = Scene::of(None, Vec::new()).at(EditedFieldsState::Diverged, "r/pg:9");
@@ -399,7 +401,7 @@ mod tests {
         let back = Scene::of(Some(UpdateState::Updating), Vec::new()).at(EditedFieldsState::Origin, OLD);
         assert_eq!(what(&back), "another tool set it back to r/pg:1, which it ran before");
         let asked = Scene::of(Some(UpdateState::RollbackCompleted), Vec::new())
-            .with(|scene| scene.service.previous = Some(sample::places(NEW)))
+            .with(|scene| scene.service.previous = Some(sample::editable_fields(NEW)))
             .at(EditedFieldsState::Origin, OLD);
         assert!(what(&asked).contains("another tool rolled it back"), "the engine's own leaves no previous spec");
     }
@@ -411,7 +413,7 @@ mod tests {
         let paused = || Some(UpdateState::Paused);
         assert_eq!(
             once(paused(), vec![ended("1"), ended("2")]).verdict(),
-            Verdict::Converged,
+            Convergence::Converged,
             "the end counts as a failure"
         );
         assert_eq!(once(paused(), vec![ended("1")]).fails(), "said", "half of it never began");
@@ -421,7 +423,7 @@ mod tests {
         assert_eq!(job(vec![ended("2"), ended("3")]).waits().0, "2 of 3 tasks run as planned");
         assert_eq!(job(vec![running.clone(), ended("2")]).waits(), ("the job is still running on a".into(), false));
         assert!(job(vec![running, ended("2"), ended("3")]).waits().0.starts_with("the job is still running"));
-        assert_eq!(job(vec![ended("1"), ended("2"), ended("3")]).verdict(), Verdict::Converged);
+        assert_eq!(job(vec![ended("1"), ended("2"), ended("3")]).verdict(), Convergence::Converged);
     }
 
     #[test]
@@ -432,17 +434,17 @@ mod tests {
             node: Some(format!("{node}-id").into()),
             ..task(id, NEW, TaskState::Running, 5)
         };
-        assert_eq!(global(vec![on("1", "a"), on("2", "b")]).verdict(), Verdict::Converged);
+        assert_eq!(global(vec![on("1", "a"), on("2", "b")]).verdict(), Convergence::Converged);
         assert_eq!(global(vec![on("1", "a")]).waits().0, "1 of 2 tasks run as planned");
         let drained = global(vec![on("1", "a")]).with(|scene| scene.nodes[1].availability = Availability::Drain);
-        assert_eq!(drained.verdict(), Verdict::Converged);
+        assert_eq!(drained.verdict(), Convergence::Converged);
         let away = |scene: &mut Scene| scene.nodes.iter_mut().for_each(|node| node.state = NodeState::Down);
         assert_eq!(global(Vec::new()).with(away).waits(), ("none of its nodes accepts new tasks now".to_owned(), true));
     }
 
     #[test]
     fn the_same_text_by_force_is_not_there_before_its_tasks_are_new() {
-        let forced = Scene::of(None, up()).with(|scene| scene.service.places.force.value = Some(1.into()));
+        let forced = Scene::of(None, up()).with(|scene| scene.service.editable_fields.force.value = Some(1.into()));
         assert_eq!(forced.waits().0, "0 of 2 tasks run as planned");
     }
 

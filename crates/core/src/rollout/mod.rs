@@ -3,6 +3,7 @@
 pub mod awaited;
 mod choice_descriptions;
 mod conflict_descriptions;
+mod convergence;
 mod excuse;
 mod external_edits;
 pub mod image;
@@ -13,11 +14,11 @@ pub mod scale;
 mod service_observation;
 mod start;
 mod unchanged;
-mod verdict;
 mod verification;
 
 pub use choice_descriptions::{CommandContext, contradiction_note, has_effect, offer};
 pub use conflict_descriptions::{OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
+pub use convergence::Convergence;
 pub use excuse::{Crash, Excuse};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use image::{assess_canary, assess_image, assess_recovery};
@@ -28,5 +29,4 @@ pub use scale::assess_scale;
 pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};
 use start::assess_start;
 pub use unchanged::assess_unchanged;
-pub use verdict::Verdict;
 pub use verification::{SiteAnswer, Verification};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{NAMED, NextTask, Successor, TaskLine, Wait};
 use crate::plan::{Direction, NodeAction, NodeStep, TaskFate, TaskForecast};
-use crate::rollout::{EditedFieldsState, Verdict, node_overtaken};
+use crate::rollout::{Convergence, EditedFieldsState, node_overtaken};
 use crate::swarm::{Node, NodeId, NodeState, Service, ServiceId, ServiceMode, Task, TaskState};
 use crate::text::join_names;
 
@@ -33,28 +33,32 @@ pub struct NodeObservation<'a> {
 }
 
 /// Judges a step that changes a node from one observation.
-pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
+pub fn assess_node(look: &NodeObservation<'_>) -> Convergence {
     if look.spot != EditedFieldsState::Target {
-        return Verdict::Superseded { what: node_overtaken(look.node, look.step) };
+        return Convergence::Superseded { what: node_overtaken(look.node, look.step) };
     }
     match look.action() {
-        Some(NodeAction::Promote) if !look.node.is_reachable_manager() => return Verdict::Pending(Wait::Promotion),
-        Some(NodeAction::Demote) if look.node.reachability.is_some() => return Verdict::Pending(Wait::Demotion),
-        _ if !look.moves_tasks() => return Verdict::Converged,
+        Some(NodeAction::Promote) if !look.node.is_reachable_manager() => return Convergence::Pending(Wait::Promotion),
+        Some(NodeAction::Demote) if look.node.reachability.is_some() => return Convergence::Pending(Wait::Demotion),
+        _ if !look.moves_tasks() => return Convergence::Converged,
         _ => {}
     }
     let leaving = look.leaving();
     if !leaving.is_empty() {
         let grace = leaving.iter().filter_map(|task| Some(look.services.get(task.service.as_str())?.stop_grace)).max();
-        return Verdict::Pending(Wait::Leaving { tasks: leaving.len(), services: look.services_of(&leaving), grace });
+        return Convergence::Pending(Wait::Leaving {
+            tasks: leaving.len(),
+            services: look.services_of(&leaving),
+            grace,
+        });
     }
     let missing = look.missing();
-    let Some((forecast, successor)) = missing.first() else { return Verdict::Converged };
+    let Some((forecast, successor)) = missing.first() else { return Convergence::Converged };
     let mut others: BTreeSet<String> = missing.iter().map(|(other, _)| other.service.clone()).collect();
     others.remove(&forecast.service);
     let wanted = look.expected().count();
     if forecast.fate == TaskFate::Starts {
-        return Verdict::Pending(match successor {
+        return Convergence::Pending(match successor {
             Some(task) if !task.error.is_empty() => Wait::Scheduler(format!("{}: {}", forecast.service, task.error)),
             _ => Wait::Tasks {
                 up: (wanted - missing.len()) as u64,
@@ -64,7 +68,7 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
             },
         });
     }
-    Verdict::Pending(Wait::Moved {
+    Convergence::Pending(Wait::Moved {
         is_empty: look.is_drain()
             && look.node.state == NodeState::Ready
             && !look.on_it.iter().any(Task::is_on_its_node),
@@ -114,8 +118,9 @@ impl<'a> NodeObservation<'a> {
         if self.node.state != NodeState::Ready {
             return Vec::new();
         }
-        let is_evicted =
-            |task: &Task| self.step.tasks.iter().any(|one| one.fate.stops() && one.service_id == task.service);
+        let is_evicted = |task: &Task| {
+            self.step.tasks.iter().any(|planned| planned.fate.stops() && planned.service_id == task.service)
+        };
         self.on_it
             .iter()
             .filter(|task| task.is_on_its_node() && !stays(task) && (self.is_drain() || is_evicted(task)))
@@ -309,7 +314,7 @@ mod tests {
         read(&look)
     }
 
-    fn judged(after: &str, tasks: &[Given]) -> Verdict {
+    fn judged(after: &str, tasks: &[Given]) -> Convergence {
         observed(after, tasks, assess_node)
     }
 
@@ -377,12 +382,12 @@ mod tests {
             ),
         ] {
             match (judged("drain", &tasks), wanted) {
-                (Verdict::Pending(wait), Some(wanted)) => {
+                (Convergence::Pending(wait), Some(wanted)) => {
                     assert_eq!((wait.to_string().as_str(), wait.is_stuck()), wanted);
                 }
-                other => assert_eq!(other, (Verdict::Converged, None)),
+                other => assert_eq!(other, (Convergence::Converged, None)),
             }
         }
-        assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), Verdict::Converged);
+        assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), Convergence::Converged);
     }
 }

@@ -4,47 +4,47 @@
 use std::collections::BTreeSet;
 
 use crate::change::Wait;
-use crate::rollout::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, replicas_set};
+use crate::rollout::{Convergence, EditedFieldsState, ReplicaChange, ServiceObservation, replicas_set};
 use crate::swarm::{Task, TaskState};
 
 /// Judges a step that sets the number of replicas.
-pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
+pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     if look.spot != EditedFieldsState::Target {
-        return Verdict::Superseded { what: replicas_set(look.service) };
+        return Convergence::Superseded { what: replicas_set(look.service) };
     }
     if look.setting.planned == Some(crate::timeline::Workload::Periodic) {
-        return Verdict::Converged;
+        return Convergence::Converged;
     }
     if scaling.to < scaling.from { ends(look, scaling) } else { starts(look, scaling) }
 }
 
 /// Judges the new tasks: they have to run. Those that ran before are not waited for.
-fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
+fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     if let Some(task) = look.failure() {
-        return Verdict::failed(look.describe(task));
+        return Convergence::failed(look.describe(task));
     }
     let (up, wanted) = (look.up().len() as u64, scaling.to - scaling.from);
     // An older task may have taken a slot that was free before, so the whole number counts too.
     if up >= wanted || running(look) >= scaling.to {
-        look.running_job().map_or(Verdict::Converged, Verdict::Pending)
+        look.running_job().map_or(Convergence::Converged, Convergence::Pending)
     } else {
-        Verdict::Pending(look.missing(up, wanted))
+        Convergence::Pending(look.missing(up, wanted))
     }
 }
 
 /// Judges the tasks that have to end.
-fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
+fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     let wanted = look.tasks.iter().filter(|task| task.desired <= TaskState::Running).filter_map(|task| task.slot);
     if wanted.collect::<BTreeSet<u64>>().len() as u64 > scaling.to {
-        return Verdict::Pending(Wait::EndsNotChosen);
+        return Convergence::Pending(Wait::EndsNotChosen);
     }
     let mut ending = look.tasks.iter().filter(|task| task.desired == TaskState::Remove && !task.state.is_over());
-    let Some(first) = ending.next() else { return Verdict::Converged };
+    let Some(first) = ending.next() else { return Convergence::Converged };
     let more = ending.count();
     if first.node.is_some() && !look.is_heard(first) {
-        return Verdict::Pending(Wait::EndingUnheard { node: look.silent_node(first), more });
+        return Convergence::Pending(Wait::EndingUnheard { node: look.silent_node(first), more });
     }
-    Verdict::Pending(Wait::Ending { host: look.host(first), more })
+    Convergence::Pending(Wait::Ending { host: look.host(first), more })
 }
 
 /// Counts the slots with a running task on a node that responds.
@@ -61,7 +61,7 @@ mod tests {
 
     use super::*;
     use crate::plan::Direction;
-    use crate::rollout::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict};
+    use crate::rollout::{Convergence, EditedFieldsState, ReplicaChange, ServiceObservation};
     use crate::sample;
     use crate::swarm::{Node, NodeState, Service, ServiceMode};
     use crate::timeline::Setting;
@@ -73,7 +73,7 @@ mod tests {
         (from, to): (u64, u64),
         tasks: &[(u64, TaskState, TaskState, i64)],
         edit: impl Fn(&mut Vec<Node>, &mut Service, &mut EditedFieldsState),
-    ) -> Verdict {
+    ) -> Convergence {
         let mut service = sample::service("web", IMAGE);
         service.mode = ServiceMode::Replicated(to);
         let (mut nodes, mut spot) = (vec![sample::node("a"), sample::node("b")], EditedFieldsState::Target);
@@ -104,9 +104,9 @@ mod tests {
         assess_scale(&look, look.scaling.unwrap())
     }
 
-    fn waits(verdict: &Verdict) -> (&str, bool) {
+    fn waits(verdict: &Convergence) -> (&str, bool) {
         match verdict {
-            Verdict::Pending(wait) => (wait.to_string().leak(), wait.is_stuck()),
+            Convergence::Pending(wait) => (wait.to_string().leak(), wait.is_stuck()),
             other => panic!("{other:?}"),
         }
     }
@@ -119,16 +119,16 @@ mod tests {
         let up = |tasks: &[(u64, TaskState, TaskState, i64)]| {
             verdict((1, 3), &[std::slice::from_ref(&old), tasks].concat(), same)
         };
-        assert_eq!(up(&[(2, Running, Running, 20), (3, Running, Running, 10)]), Verdict::Converged);
+        assert_eq!(up(&[(2, Running, Running, 20), (3, Running, Running, 10)]), Convergence::Converged);
         let one = up(&[(2, Running, Running, 20), (3, Starting, Running, 10)]);
         assert!(waits(&one).0.starts_with("1 of 2 tasks run as planned; the next is starting on a"), "{one:?}");
         let pending = up(&[(2, Running, Running, 20), (3, Pending, Running, 10)]);
         assert_eq!(waits(&pending), ("1 of 2 tasks run as planned; the next has no node yet (pending)", true));
         let failed = up(&[(2, Running, Running, 20), (3, Failed, Shutdown, 10)]);
-        assert!(matches!(failed, Verdict::Failed { cause, .. } if cause.why.starts_with("failed on a")));
+        assert!(matches!(failed, Convergence::Failed { cause, .. } if cause.why.starts_with("failed on a")));
         // A present task that fails meanwhile is nothing that scaling did, and may be why it is scaled.
         let overloaded = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1), (2, Running, Running, 20)];
-        assert_eq!(verdict((1, 2), &overloaded, same), Verdict::Converged);
+        assert_eq!(verdict((1, 2), &overloaded, same), Convergence::Converged);
     }
 
     #[test]
@@ -141,11 +141,11 @@ mod tests {
         assert_eq!(waits(&verdict((2, 1), &ending, same)), ("waiting for the task on b to stop", false));
         let down = verdict((2, 1), &ending, |nodes, _, _| nodes[1].state = NodeState::Down);
         assert_eq!(waits(&down), ("a task is on b, which does not respond (down): it may still run there", true));
-        assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), Verdict::Converged);
-        assert_eq!(verdict((2, 0), &[], same), Verdict::Converged);
+        assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), Convergence::Converged);
+        assert_eq!(verdict((2, 0), &[], same), Convergence::Converged);
         // What fails anyway does not hold up a stop.
         let looping = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1)];
-        assert_eq!(verdict((2, 1), &looping, same), Verdict::Converged);
+        assert_eq!(verdict((2, 1), &looping, same), Convergence::Converged);
     }
 
     #[test]
@@ -154,6 +154,6 @@ mod tests {
             *spot = EditedFieldsState::Diverged;
             service.mode = ServiceMode::Replicated(7);
         });
-        assert_eq!(other, Verdict::Superseded { what: "another tool set 7 replicas".into() });
+        assert_eq!(other, Convergence::Superseded { what: "another tool set 7 replicas".into() });
     }
 }

@@ -230,7 +230,7 @@ impl<'a> ServiceObservation<'a> {
             return false;
         }
         task.image == self.target
-            && task.places.force_count() == self.service.places.force_count()
+            && task.editable_fields.force_count() == self.service.editable_fields.force_count()
             && self.template.is_none_or(|wanted| self.has_template(task, wanted))
             && !(self.renews_ports && !self.is_new(task) && self.may_be_rolling())
     }
@@ -283,7 +283,7 @@ impl<'a> ServiceObservation<'a> {
             _ => {}
         }
         let candidates = candidates(self.service, self.setting.nodes.values());
-        let takes = |node: &&&Node| node.takes_tasks() && admits(&self.service.places, node);
+        let takes = |node: &&&Node| node.takes_tasks() && admits(&self.service.editable_fields, node);
         let count = candidates.iter().filter(takes).count() as u64;
         (count > 0 || candidates.is_empty()).then_some(count)
     }

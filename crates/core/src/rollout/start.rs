@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::image::assess_image;
-use crate::rollout::{ServiceObservation, Verdict};
+use crate::rollout::{Convergence, ServiceObservation};
 use crate::swarm::{Task, TaskState};
 use crate::timeline::RunState;
 
 /// Judges the first start of a service. Swarm starts services in no order, so many crash until another one is there. A task may
 /// therefore be tried a few times, and as often as it takes while `others_start`.
-pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Verdict {
+pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Convergence {
     let Some(first) = look.failure() else { return assess_image(look) };
     let mut known = BTreeSet::new();
     for slot in look.timeline().slots() {
@@ -17,7 +17,7 @@ pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) ->
         let is_up = slot.iter().any(|run| matches!(run.state, RunState::Running | RunState::Completed));
         let is_tried_again = slot.iter().any(|run| run.task.desired <= TaskState::Complete);
         if !failed.is_empty() && !is_up && (!is_tried_again || (failed.len() >= TRIES && !others_start)) {
-            return Verdict::failed(look.describe(first));
+            return Convergence::failed(look.describe(first));
         }
         known.extend(failed.iter().map(|task| task.id.clone()));
     }

@@ -2,23 +2,23 @@
 
 use std::time::Duration;
 
-use super::{ServiceObservation, Verdict};
+use super::{Convergence, ServiceObservation};
 use crate::change::Wait;
 use crate::plan::Step;
 use crate::swarm::HealthState;
 use crate::text::problem::Problem;
-use crate::timeline::limits::{PATIENCE, SETTLED, SLACK};
+use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, SLACK};
 
 /// It works once it is healthy and its tasks have stayed up for `settle`. If the deploy may have disturbed it, it gets the
 /// `stuck` time to recover.
-pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Duration, stuck: Duration) -> Verdict {
+pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Duration, stuck: Duration) -> Convergence {
     // The engine may not have looked at a new login yet.
     if !step.only_watches() && look.waited < SLACK {
-        return Verdict::Pending(Wait::MonitorPeriod);
+        return Convergence::Pending(Wait::MonitorPeriod);
     }
     let grace = if step.watches_client() || !step.expects.needs.is_empty() { stuck } else { Duration::ZERO };
     let timeline = look.timeline();
-    let health = timeline.health(PATIENCE);
+    let health = timeline.health(DEFAULT_WAIT);
     let crash = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
     // A client that has just crashed will do so again soon, however long its last task had run.
     let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch().length(SETTLED)));
@@ -27,15 +27,15 @@ pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Dura
     let is_replacing = !step.watches_client() && timeline.runs.iter().any(|run| run.is_running() && !run.is_current);
     let is_down = health.running < health.desired || health.state == HealthState::Paused;
     match (health.state, crash) {
-        (HealthState::Finished | HealthState::Stopped, _) => Verdict::Converged,
-        (HealthState::Ok, _) if is_replacing => Verdict::Pending(Wait::Health(HealthState::Updating)),
-        (HealthState::Ok, _) if has_settled => Verdict::Converged,
-        (HealthState::Ok, None) => Verdict::Pending(Wait::MonitorPeriod),
+        (HealthState::Finished | HealthState::Stopped, _) => Convergence::Converged,
+        (HealthState::Ok, _) if is_replacing => Convergence::Pending(Wait::Health(HealthState::Updating)),
+        (HealthState::Ok, _) if has_settled => Convergence::Converged,
+        (HealthState::Ok, None) => Convergence::Pending(Wait::MonitorPeriod),
         (state, Some(crash)) if state.is_trouble() && is_down && look.waited >= grace => {
-            Verdict::failed(look.describe(crash.task))
+            Convergence::failed(look.describe(crash.task))
         }
-        (HealthState::Paused, None) => Verdict::failed(Problem::new("its rollout is paused", look.message().hint)),
-        (_, Some(_)) => Verdict::Pending(Wait::Recovery),
-        (state, None) => Verdict::Pending(Wait::Health(state)),
+        (HealthState::Paused, None) => Convergence::failed(Problem::new("its rollout is paused", look.message().hint)),
+        (_, Some(_)) => Convergence::Pending(Wait::Recovery),
+        (state, None) => Convergence::Pending(Wait::Health(state)),
     }
 }

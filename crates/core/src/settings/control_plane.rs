@@ -10,7 +10,7 @@ const KEYS: [&str; 7] = ["cluster", "url", "ca", "cert", "key", "via", "specs"];
 impl Settings {
     /// Returns the control plane of a cluster, by the cluster's name.
     pub fn control_plane(&self, cluster: &str) -> Option<&ControlPlaneSettings> {
-        let find = |name: Option<&str>| self.control_planes.iter().find(|one| one.cluster.as_deref() == name);
+        let find = |name: Option<&str>| self.control_planes.iter().find(|settings| settings.cluster.as_deref() == name);
         find(Some(cluster)).or_else(|| find(None))
     }
 }

@@ -226,7 +226,9 @@ impl Settings {
             settings.lock(first.clone());
         }
         // A stray guard is also an unknown key.
-        other.retain(|one| !warnings.iter().any(|known| (known.line, known.column) == (one.line, one.column)));
+        other.retain(|warning| {
+            !warnings.iter().any(|known| (known.line, known.column) == (warning.line, warning.column))
+        });
         warnings.append(&mut other);
         (settings, warnings)
     }

@@ -324,7 +324,7 @@ pub struct Service {
     pub updated: Option<Time>,
     /// The labels of the service; container labels are not among them.
     pub labels: BTreeMap<String, String>,
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     /// The hash of the rest of the spec.
     pub rest: UntouchedHash,
     /// The hash of the task template without its editable fields, to compare with [`Task::rest`].
@@ -391,7 +391,7 @@ pub struct Service {
 
 impl Service {
     pub fn image(&self) -> &str {
-        &self.places.image
+        &self.editable_fields.image
     }
 
     /// Returns the value of a service label; `None` if it is not set.
@@ -419,7 +419,7 @@ impl Service {
 
     /// Returns whether it has another spec than in an earlier reading. The engine also writes it on its own.
     pub(crate) fn is_edited_since(&self, earlier: &Self) -> bool {
-        self.index > earlier.index && (self.rest != earlier.rest || self.places != earlier.places)
+        self.index > earlier.index && (self.rest != earlier.rest || self.editable_fields != earlier.editable_fields)
     }
 
     /// Returns whether its update policy holds a rollout after the first batch.
@@ -432,7 +432,7 @@ impl Service {
     pub fn is_up_to_date(&self, task: &Task) -> bool {
         let waits = || self.is_held() && self.previous_template.is_some() && task.created < self.last_update();
         self.is_revision_of(task)
-            && task.places.force_count() == self.places.force_count()
+            && task.editable_fields.force_count() == self.editable_fields.force_count()
             && (task.rest.is_some() || !waits())
     }
 
@@ -540,12 +540,12 @@ impl<'a> NodeNames<'a> {
 impl Service {
     /// Returns a number that is another one after each edit of the spec.
     pub(crate) fn revision(&self) -> u64 {
-        hash(self.rest.0.bytes().chain(self.image().bytes()).chain(self.places.force_count().to_le_bytes()))
+        hash(self.rest.0.bytes().chain(self.image().bytes()).chain(self.editable_fields.force_count().to_le_bytes()))
     }
 
     /// Returns whether the last update replaced all tasks by force.
     pub(crate) fn is_forced(&self) -> bool {
-        self.previous.as_ref().is_some_and(|previous| previous.force_count() != self.places.force_count())
+        self.previous.as_ref().is_some_and(|previous| previous.force_count() != self.editable_fields.force_count())
     }
 
     /// Returns whether the last update was likely made by `docker stack deploy`: it writes the image into a label too, and never

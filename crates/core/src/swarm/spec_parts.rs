@@ -204,7 +204,7 @@ pub(crate) fn part_differences<'a>(from: &'a [SpecPart], to: &'a [SpecPart]) -> 
     for part in to {
         all.entry(&part.key).or_insert(PartDifference { key: &part.key, from: None, to: None }).to = Some(part);
     }
-    all.into_values().filter(|one| one.from != one.to).collect()
+    all.into_values().filter(|difference| difference.from != difference.to).collect()
 }
 
 impl TemplateParts {

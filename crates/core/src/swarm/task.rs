@@ -34,7 +34,7 @@ pub struct Task {
     /// The image reference in the task's spec.
     pub image: ArcStr,
     /// The editable fields in the task's spec, shared by the tasks of one template; `update` is `None`.
-    pub places: Arc<EditableFields>,
+    pub editable_fields: Arc<EditableFields>,
     /// The resources that it reserves on its node; `None` for none.
     pub reserved: Option<Arc<Resources>>,
     /// The limit of its replacements; `None` if it is always replaced.

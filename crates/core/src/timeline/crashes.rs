@@ -317,7 +317,7 @@ mod tests {
         };
         let tasks: Vec<Task> = tasks.iter().enumerate().map(task).collect();
         let start = sample::timeline(service, &tasks).onset()?;
-        Some(((sample::NOW.0 - start.at.0) / 1000, start.is_least))
+        Some(((sample::NOW.0 - start.at.0) / 1000, start.or_earlier))
     }
 
     #[test]

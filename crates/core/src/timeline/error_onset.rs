@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::limits::{PATIENCE, RECENT, SETTLED, UNATTENDED, USUAL_START};
+use super::limits::{DEFAULT_WAIT, RECENT, SETTLED, UNATTENDED, USUAL_START};
 use crate::swarm::Task;
 use crate::swarm::postmortem::{LoggedError, Stretch};
 
@@ -39,7 +39,7 @@ impl ErrorOnset {
         let was_well =
             would_show(error, Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
         // A leak of connections or memory often takes a minute.
-        let has_proven_itself = was_well && past.has_worked && past.start.duration > PATIENCE;
+        let has_proven_itself = was_well && past.has_worked && past.start.duration > DEFAULT_WAIT;
         if has_proven_itself || (error.requests.is_none() && past.start.duration > RECENT) {
             return Self::Later;
         }

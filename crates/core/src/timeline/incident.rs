@@ -1,6 +1,6 @@
 //! What went wrong in a slot since its present revision last ran well there.
 
-use super::limits::{PATIENCE, RECENT, SETTLED, SLACK};
+use super::limits::{DEFAULT_WAIT, RECENT, SETTLED, SLACK};
 use super::run::is_first;
 use super::{Run, RunState, Timeline};
 use crate::time::Time;
@@ -10,7 +10,7 @@ use crate::time::Time;
 pub(crate) struct Onset {
     pub at: Time,
     /// Set if it may have begun before, because Docker has forgotten the earlier tasks.
-    pub is_least: bool,
+    pub or_earlier: bool,
 }
 
 pub(super) struct Incident<'t> {
@@ -27,10 +27,10 @@ impl<'t> Incident<'t> {
         let mut failures: Vec<&Run<'_>> = Vec::new();
         let mut successor = None;
         let mut began = None;
-        let mut is_least = !is_first(timeline.service, slot.last()?.task, slot.len());
+        let mut or_earlier = !is_first(timeline.service, slot.last()?.task, slot.len());
         for run in slot {
             if !run.is_current {
-                is_least = false;
+                or_earlier = false;
                 break;
             }
             match run.state {
@@ -47,11 +47,11 @@ impl<'t> Incident<'t> {
                 _ => {}
             }
             if run.has_lasted {
-                is_least = false;
+                or_earlier = false;
                 break;
             }
         }
-        Some(Self { slot, failures, successor, onset: Onset { at: began?, is_least } })
+        Some(Self { slot, failures, successor, onset: Onset { at: began?, or_earlier } })
     }
 
     /// Iterates over the crashes that are close enough to the newest failure to make a loop.
@@ -71,7 +71,7 @@ impl<'t> Incident<'t> {
 
     /// Returns whether its task has run for long enough to take a single crash for a part of its start.
     pub(super) fn has_outlived_one_crash(&self) -> bool {
-        self.successor.is_some_and(|run| run.uptime.at_least >= (run.crash_time + SLACK).clamp(SETTLED, PATIENCE))
+        self.successor.is_some_and(|run| run.uptime.at_least >= (run.crash_time + SLACK).clamp(SETTLED, DEFAULT_WAIT))
     }
 }
 
@@ -94,7 +94,7 @@ impl Onset {
         let onsets = incidents.iter().filter(|incident| all_are_over || !incident.is_over());
         onsets
             .map(|incident| incident.onset)
-            .reduce(|one, other| Self { at: one.at.min(other.at), is_least: one.is_least || other.is_least })
+            .reduce(|one, other| Self { at: one.at.min(other.at), or_earlier: one.or_earlier || other.or_earlier })
     }
 }
 
@@ -184,7 +184,7 @@ mod tests {
     fn a_slot_that_recovered_has_no_part_in_later_trouble() {
         let service = Service { mode: ServiceMode::Replicated(2), ..sample::service("web", "r/web:1") };
         let found = health(&service, &[slot(&service, 1, 200, &[1, 1]), slot(&service, 2, 1, &[2, 190])].concat());
-        assert_eq!((found.since, found.since_is_least), (Some(ago(13)), false));
+        assert_eq!((found.since, found.since_or_earlier), (Some(ago(13)), false));
     }
 
     #[test]

@@ -62,7 +62,7 @@ impl Timeline<'_> {
     pub(crate) fn failed_attempts(&self, task: &Task) -> u64 {
         let since = self.runs.iter().skip_while(|run| run.task.id != task.id).take_while(|run| {
             share_slot(self.service, run.task, task)
-                && (&run.task.places, &run.task.rest) == (&task.places, &task.rest)
+                && (&run.task.editable_fields, &run.task.rest) == (&task.editable_fields, &task.rest)
                 && run.state != RunState::Completed
         });
         since.filter(|run| run.has_failed()).count() as u64

@@ -21,7 +21,7 @@ pub(super) const LONGEST_JOB: Duration = Duration::from_secs(12 * 3600);
 /// Nobody leaves a server down for this long on purpose, so such a restart delay is a schedule.
 pub(super) const SHORTEST_PERIOD: Duration = Duration::from_secs(60);
 /// How long an operator waits by default: for a rollout that makes no progress, and for the proof of a repair.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(120);
 /// Only a program writes two services this quickly, so they are certainly one deploy.
 pub(crate) const CERTAIN_DEPLOY: Duration = Duration::from_secs(10);
 /// A deploy asks a registry before each write, which can take this long.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::limits::{PATIENCE, SETTLED, SLACK, time_to_outlive};
+use super::limits::{DEFAULT_WAIT, SETTLED, SLACK, time_to_outlive};
 use super::{Timeline, Workload};
 use crate::time::span;
 
@@ -43,7 +43,7 @@ impl RepairWatch {
     /// Returns for how long the tasks have to stay up, unless the operator has chosen a time. A settle time of zero watches nothing.
     pub fn length(self, settle: Duration) -> Duration {
         let needed = time_to_outlive(self.crash_time);
-        if needed > SETTLED && !settle.is_zero() { settle.max(needed.min(PATIENCE)) } else { settle }
+        if needed > SETTLED && !settle.is_zero() { settle.max(needed.min(DEFAULT_WAIT)) } else { settle }
     }
 
     pub fn describe(length: Duration) -> String {

@@ -153,7 +153,9 @@ fn uptime(service: &Service, state: RunState, slot: &[&Task], at: usize, listed_
     let created = task.created?;
     let restart_delay = if service.restart == RestartCondition::None { Duration::ZERO } else { service.restart_delay };
     let (known_wait, possible_wait) = match slot.get(at + 1) {
-        Some(before) if before.ended_by_itself() && before.places == task.places => (restart_delay, Duration::ZERO),
+        Some(before) if before.ended_by_itself() && before.editable_fields == task.editable_fields => {
+            (restart_delay, Duration::ZERO)
+        }
         Some(_) if service.policy.start_first => (Duration::ZERO, Duration::ZERO),
         Some(_) => {
             let stops = slot[at + 1..].iter().filter_map(|old| if old.lingers() { Some(listed_at) } else { old.since });

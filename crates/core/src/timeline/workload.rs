@@ -2,7 +2,7 @@
 //! the runs tell whether a task was meant to end.
 
 use super::Setting;
-use super::limits::{LONGEST_JOB, PATIENCE, SETTLED, SHORTEST_PERIOD, UNATTENDED, USUAL_START};
+use super::limits::{DEFAULT_WAIT, LONGEST_JOB, SETTLED, SHORTEST_PERIOD, UNATTENDED, USUAL_START};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
 use crate::swarm::safety_labels::WORKLOAD_LABEL;
@@ -121,7 +121,7 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: 
         return Some(format!("the task before it was up for {}", span(before.lifetime())));
     }
     // What is never restarted may take much longer on one node than on another.
-    let limit = if service.restart == RestartCondition::None { UNATTENDED } else { PATIENCE };
+    let limit = if service.restart == RestartCondition::None { UNATTENDED } else { DEFAULT_WAIT };
     let gone = now.since(ended.since?);
     let runs_on = tasks.iter().any(|task| task.is_up() && task.image == ended.image && task.since <= ended.since);
     (runs_on && gone >= limit).then(|| format!("its other tasks have run on for {}", span(gone)))

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::change::ChangeRecord;
 use crate::diagnosis::concerns::Concern;
 use crate::diagnosis::{Diagnosis, NextStep};
-use crate::history::TimelineEntry;
+use crate::history::HistoryEntry;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
 pub use crate::plan::{
     Acceptance, CandidateNode, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, TaskImpact,
@@ -542,7 +542,7 @@ impl From<&ExternalEvent> for HistoryExternalEvent {
         Self {
             at: event.at,
             is_seen_time: event.is_seen_time,
-            event: TimelineEntry::Event(event).outcome().to_owned(),
+            event: HistoryEntry::Event(event).outcome().to_owned(),
             group: event.group().map(ToString::to_string),
             service: event.service().map(|service| service.name.to_owned()),
             node: node.cloned(),
@@ -581,12 +581,12 @@ pub struct TimelineEvent {
     pub change: Option<ChangeId>,
 }
 
-impl From<&TimelineEntry<'_>> for TimelineEvent {
-    fn from(entry: &TimelineEntry<'_>) -> Self {
+impl From<&HistoryEntry<'_>> for TimelineEvent {
+    fn from(entry: &HistoryEntry<'_>) -> Self {
         Self {
             at: entry.at(),
-            is_least: matches!(entry, TimelineEntry::Event(event) if event.may_be_earlier()),
-            until: if let TimelineEntry::Gap(gap) = entry { Some(gap.until) } else { None },
+            is_least: matches!(entry, HistoryEntry::Event(event) if event.may_be_earlier()),
+            until: if let HistoryEntry::Gap(gap) = entry { Some(gap.until) } else { None },
             event: entry.change().map_or_else(|| entry.outcome(), |change| change.journaled_outcome()).to_owned(),
             subject: entry.group_name(),
             summary: entry.describe(),

@@ -64,7 +64,8 @@ impl World {
 
     /// Notes what services that were read anew, and their groups, change about that.
     pub(super) fn note_databases(&mut self, services: &[ServiceId], groups: &BTreeSet<GroupKey>) {
-        let mut open: BTreeSet<GroupKey> = self.database_groups().filter(|one| groups.contains(one)).cloned().collect();
+        let mut open: BTreeSet<GroupKey> =
+            self.database_groups().filter(|group| groups.contains(group)).cloned().collect();
         for service in services.iter().filter_map(|id| self.services.get(id)) {
             if is_control_plane(service) {
                 self.databases.control_planes.insert(service.id.clone());
@@ -102,8 +103,8 @@ impl World {
         let mut to = self.databases.respondents.get(group)?.clone();
         if let Respondent::ControlPlane { service, .. } = &mut to {
             let mut found = self.databases.control_planes.iter().filter_map(|id| self.services.get(id));
-            let runs = |one: &&Service| is_control_plane(one) && one.running != Some(0);
-            *service = found.clone().find(runs).or_else(|| found.next()).map(|one| one.id.clone());
+            let runs = |service: &&Service| is_control_plane(service) && service.running != Some(0);
+            *service = found.clone().find(runs).or_else(|| found.next()).map(|service| service.id.clone());
             if service.is_none() && facts.control_plane().is_none() {
                 return None;
             }

@@ -94,9 +94,9 @@ impl FormerServices {
 
     fn add(&mut self, former: FormerService) {
         // A list that was asked for before an edit may arrive after it.
-        let is_same = |one: &FormerService| {
+        let is_same = |known: &FormerService| {
             let key = |former: &FormerService| (former.service.index, former.removal, former.is_between);
-            one.service.id == former.service.id && key(one) == key(&former)
+            known.service.id == former.service.id && key(known) == key(&former)
         };
         if !self.all.iter().any(is_same) {
             let now = former.until;
@@ -109,14 +109,14 @@ impl FormerServices {
 /// Returns a service as it was between two readings, if the engine's previous spec has another image or number of replicas than
 /// the first: it was updated more than once.
 fn between(former: &Service, next: &Service) -> Option<Service> {
-    let places = next.previous.clone()?;
+    let editable_fields = next.previous.clone()?;
     let replicas =
         |service: &Service| if let ServiceMode::Replicated(count) = service.mode { Some(count) } else { None };
     let before = replicas(former);
     let scaled = next.previous_differs.iter().find(|part| part.path == REPLICAS);
     let after = scaled.map_or_else(|| replicas(next), |part| part.before);
     let is_scaled = before.zip(after).is_some_and(|(before, after)| before != after);
-    if !is_scaled && places.image == former.image() {
+    if !is_scaled && editable_fields.image == former.image() {
         return None;
     }
     let edit = SpecDifference { before, after, ..SpecDifference::of(REPLICAS) };
@@ -124,9 +124,9 @@ fn between(former: &Service, next: &Service) -> Option<Service> {
         index: next.index,
         // The engine's last write is later.
         updated: next.updated.map(|at| Time(at.0 - 1)),
-        previous: Some(former.places.clone()),
+        previous: Some(former.editable_fields.clone()),
         previous_differs: if is_scaled { vec![edit] } else { Vec::new() },
-        places,
+        editable_fields,
         update: None,
         ..former.clone()
     })

@@ -8,7 +8,7 @@ use super::World;
 use crate::swarm::reason::Reason;
 use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::time::Time;
-use crate::timeline::limits::{PATIENCE, SETTLED};
+use crate::timeline::limits::{DEFAULT_WAIT, SETTLED};
 use crate::timeline::{Health, Workload};
 
 /// The health of each service, by its id.
@@ -22,9 +22,9 @@ pub(super) struct HealthTable {
     /// The images that tasks cannot get, each with the number of services that have this error.
     failed_images: BTreeMap<String, u64>,
     /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
-    failing: BTreeSet<ServiceId>,
+    crashing: BTreeSet<ServiceId>,
     /// The ids of the services in trouble, and after them of those whose tasks failed lately.
-    afflicted: BTreeSet<(bool, ServiceId)>,
+    failing: BTreeSet<(bool, ServiceId)>,
     /// The number of missing services of each group; one without any is left out.
     missing: BTreeMap<GroupKey, usize>,
     /// The time after which a wait needs attention; `None` for the default.
@@ -44,10 +44,10 @@ impl HealthTable {
             *self.failed_images.entry(image.to_owned()).or_default() += 1;
         }
         if health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Paused) {
-            self.failing.insert(id.clone());
+            self.crashing.insert(id.clone());
         }
         if health.state.is_trouble() || health.restarted.is_some() || health.error.is_some() {
-            self.afflicted.insert((!health.state.is_trouble(), id.clone()));
+            self.failing.insert((!health.state.is_trouble(), id.clone()));
         }
         self.by_service.insert(id, health);
     }
@@ -62,8 +62,8 @@ impl HealthTable {
         {
             self.failed_images.insert(image, count - 1);
         }
-        self.failing.remove(id);
-        self.afflicted.remove(&(!old.state.is_trouble(), id.clone()));
+        self.crashing.remove(id);
+        self.failing.remove(&(!old.state.is_trouble(), id.clone()));
     }
 
     pub(super) fn set_missing(&mut self, group: &GroupKey, count: usize) {
@@ -133,13 +133,13 @@ impl World {
     }
 
     /// Iterates over the services in trouble, and then over those whose tasks failed lately.
-    pub fn afflicted(&self) -> impl Iterator<Item = &Service> {
-        self.health.afflicted.iter().filter_map(|(_, id)| self.services.get(id))
+    pub fn failing(&self) -> impl Iterator<Item = &Service> {
+        self.health.failing.iter().filter_map(|(_, id)| self.services.get(id))
     }
 
     /// Returns the services whose tasks fail or keep ending, or whose rollout is paused for that.
-    pub(crate) fn failing(&self) -> impl Iterator<Item = &Service> {
-        self.health.failing.iter().filter_map(|id| self.services.get(id))
+    pub(crate) fn crashing(&self) -> impl Iterator<Item = &Service> {
+        self.health.crashing.iter().filter_map(|id| self.services.get(id))
     }
 }
 
@@ -182,7 +182,7 @@ impl World {
         let service = self.services.get(id)?;
         let log = self.task_log(id);
         let timeline = log.timeline(service, self.setting(service, now));
-        let mut health = timeline.health(self.health.stuck.unwrap_or(PATIENCE));
+        let mut health = timeline.health(self.health.stuck.unwrap_or(DEFAULT_WAIT));
         if let Some(crashes) = &mut health.crashes {
             crashes.last_hour = log.last_hour(&timeline);
         }
@@ -203,12 +203,12 @@ impl World {
         if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {
             // Nothing shows when it began.
             let since = last.filter(|last| last.state == HealthState::Degraded).map_or(Some(now), |last| last.since);
-            health = Health { state: HealthState::Degraded, since, since_is_least: true, ..health };
+            health = Health { state: HealthState::Degraded, since, since_or_earlier: true, ..health };
         }
-        let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_is_least);
+        let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_or_earlier);
         if let Some(last) = began.filter(|last| last.since.is_some() && last.since <= health.since) {
             // The engine has forgotten what began the trouble.
-            (health.since, health.since_is_least) = (last.since, last.since_is_least);
+            (health.since, health.since_or_earlier) = (last.since, last.since_or_earlier);
         }
         if last == Some(&health) {
             return None;
@@ -294,7 +294,7 @@ mod tests {
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, at(*newest));
         }
         let health = world.health(&service.id).unwrap();
-        ((health.since.unwrap().0 - sample::NOW.0) / 1000, health.since_is_least)
+        ((health.since.unwrap().0 - sample::NOW.0) / 1000, health.since_or_earlier)
     }
 
     #[test]
@@ -317,7 +317,7 @@ mod tests {
             });
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, at(2, 3));
             let health = world.health(&service.id).unwrap();
-            assert_eq!((health.since, health.since_is_least), (Some(at(1, 0)), false));
+            assert_eq!((health.since, health.since_or_earlier), (Some(at(1, 0)), false));
         }
     }
 

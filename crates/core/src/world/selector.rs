@@ -132,7 +132,7 @@ fn exact_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatc
         Err(error) => return Err(error),
     }
     if let Some(service) =
-        name.strip_prefix("service/").and_then(|name| world.services.values().find(|one| one.name == name))
+        name.strip_prefix("service/").and_then(|name| world.services.values().find(|service| service.name == name))
     {
         return Ok((GroupKey::of(service), Scope::Service(service.name.clone())));
     }

@@ -90,9 +90,10 @@ impl ServiceEvents {
 impl World {
     /// Adds returns of nodes; returns the services that have to be assessed again.
     pub(super) fn learn_returns(&mut self, mut returns: Vec<NodeReturn>) -> Option<Vec<ServiceId>> {
-        let is_same = |one: &NodeReturn, other: &NodeReturn| one.node == other.node && one.at.apart(other.at) <= SLACK;
+        let is_same =
+            |event: &NodeReturn, other: &NodeReturn| event.node == other.node && event.at.apart(other.at) <= SLACK;
         returns.retain(|event| !self.node_returns.iter().any(|known| is_same(known, event)));
-        let touched = (!returns.is_empty()).then(|| self.afflicted().map(|service| service.id.clone()).collect());
+        let touched = (!returns.is_empty()).then(|| self.failing().map(|service| service.id.clone()).collect());
         self.node_returns.append(&mut returns);
         self.node_returns.drain(..self.node_returns.len().saturating_sub(MOST));
         touched

@@ -17,7 +17,7 @@ use crate::docker::{CertificatePaths, Container, Docker, DockerError, Job, LogRa
 
 const HELPER: &str = include_str!("helper.py");
 /// The time limit of a request to a published port, and of a log.
-const PATIENCE: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The lines that are read of each task's log. Patroni writes one every ten seconds, between those of PostgreSQL.
 const TAIL: u32 = 200;
 /// The time after which the helper refuses a switchover.
@@ -67,9 +67,9 @@ impl Live<'_> {
 
     /// Sorts the members by the networks in which they reach each other.
     fn by_network(&self) -> Vec<Vec<&(&MemberService, Container)>> {
-        let meet = |one: &Container, other: &Container| {
+        let meet = |container: &Container, other: &Container| {
             let is_shared = |(network, _): &(String, String)| other.addresses.iter().any(|(known, _)| known == network);
-            one.addresses.iter().any(is_shared) || (one.addresses.is_empty() && other.addresses.is_empty())
+            container.addresses.iter().any(is_shared) || (container.addresses.is_empty() && other.addresses.is_empty())
         };
         let mut groups: Vec<Vec<&(&MemberService, Container)>> = Vec::new();
         for member in &self.members {
@@ -120,8 +120,8 @@ impl<'a> Patroni<'a> {
         for one in &mut seen {
             one.reply = replies.remove(&one.service.id);
         }
-        self.read_logs(&mut seen, |one| {
-            one.log.is_empty() && (!has_primary || (one.reply.is_none() && !one.service.is_certain))
+        self.read_logs(&mut seen, |seen| {
+            seen.log.is_empty() && (!has_primary || (seen.reply.is_none() && !seen.service.is_certain))
         })
         .await;
         Ok(survey(&seen, source, silence, at))
@@ -162,7 +162,7 @@ impl<'a> Patroni<'a> {
         let (mut replies, mut source, mut why) = (Replies::new(), Source::Exec, None);
         for group in live.by_network() {
             let members: Vec<Value> =
-                group.iter().map(|one| json!({ "id": one.0.id, "urls": live.urls(one) })).collect();
+                group.iter().map(|member| json!({ "id": member.0.id, "urls": live.urls(member) })).collect();
             let Some((answer, by)) = self.run(live, &group, json!({ "members": members }), None, effort).await? else {
                 return Ok(None);
             };
@@ -192,8 +192,8 @@ impl<'a> Patroni<'a> {
         };
         let containers = || beside.iter().map(|(_, container)| container);
         let here = self.docker.info().await.map_err(|fault| fault.why())?.engine.node;
-        let has_secret = |one: &&Container| secret.is_none_or(|name| one.secret_file(name).is_some());
-        if let Some(local) = containers().filter(|one| one.node == here).find(has_secret) {
+        let has_secret = |container: &&Container| secret.is_none_or(|name| container.secret_file(name).is_some());
+        if let Some(local) = containers().filter(|container| container.node == here).find(has_secret) {
             let output = self.docker.exec(local, &command(secret.and_then(|name| local.secret_file(name)))).await;
             if let Ok(Ok(answer)) = output.as_deref().map(answer) {
                 return Ok(Some((answer, Source::Exec)));
@@ -202,7 +202,7 @@ impl<'a> Patroni<'a> {
         if effort < Effort::Ask {
             return Ok(None);
         }
-        let host = containers().find(|one| live.nodes.get(&one.node).is_some_and(Node::takes_tasks));
+        let host = containers().find(|container| live.nodes.get(&container.node).is_some_and(Node::takes_tasks));
         let host = host.ok_or("no member runs on the connected engine, or on a node that takes a job")?;
         let job = Job {
             name: self.job.name.clone(),
@@ -226,9 +226,9 @@ impl<'a> Patroni<'a> {
     ) -> Switchover {
         let asked = async {
             let live = self.live().await.map_err(|fault| fault.why())?;
-            let is_leader = |one: &&(&MemberService, Container)| one.0.id == leader.0;
+            let is_leader = |member: &&(&MemberService, Container)| member.0.id == leader.0;
             let group = live.by_network().into_iter().find(|group| group.iter().any(is_leader)).unwrap_or_default();
-            let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|one| one.0.id == *id).map(|one| live.urls(one)).unwrap_or_default() });
+            let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|member| member.0.id == *id).map(|member| live.urls(member)).unwrap_or_default() });
             let access = &group.iter().copied().find(is_leader).ok_or("the primary's task has ended")?.0.access;
             let until = self.docker.engine_seconds() + EXPIRY.as_secs().cast_signed();
             let order = json!({
@@ -243,21 +243,21 @@ impl<'a> Patroni<'a> {
     }
 
     async fn read_logs(&self, seen: &mut [Seen], is_wanted: impl Fn(&Seen) -> bool) {
-        let read = async |one: &mut Seen| {
+        let read = async |seen: &mut Seen| {
             let range = LogRange { tail: Some(TAIL), ..LogRange::default() };
             let turn = self.docker.log_turn(range).await;
             // The log of a node that does not answer has no end.
-            let _ = tokio::time::timeout(PATIENCE, async {
-                let mut log = self.docker.logs_in_turn(turn, LogTarget::Service(&one.service.id), range).await.ok()?;
+            let _ = tokio::time::timeout(REQUEST_TIMEOUT, async {
+                let mut log = self.docker.logs_in_turn(turn, LogTarget::Service(&seen.service.id), range).await.ok()?;
                 while let Some(Ok(piece)) = log.next().await {
                     let line = |at| LogLine::read(&String::from_utf8_lossy(&piece.text), at, piece.task);
-                    one.log.extend(piece.at.and_then(line));
+                    seen.log.extend(piece.at.and_then(line));
                 }
                 Some(())
             })
             .await;
         };
-        let wanted: Vec<&mut Seen> = seen.iter_mut().filter(|one| is_wanted(one)).collect();
+        let wanted: Vec<&mut Seen> = seen.iter_mut().filter(|seen| is_wanted(seen)).collect();
         join_all(wanted.into_iter().map(read)).await;
     }
 }
@@ -281,7 +281,7 @@ fn seen(service: &MemberService, live: &Live<'_>) -> Seen {
 
 /// Returns the answer to a GET, whatever its status; null without one.
 async fn get(client: &PortClient, base: &str, path: &str) -> Value {
-    client.call(&format!("{base}/{path}"), None, PATIENCE).await.map(|(_, body)| body).unwrap_or_default()
+    client.call(&format!("{base}/{path}"), None, REQUEST_TIMEOUT).await.map(|(_, body)| body).unwrap_or_default()
 }
 
 /// Finds the helper's answer in its output; `Err` holds the last line of any other.

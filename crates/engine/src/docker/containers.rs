@@ -75,14 +75,16 @@ impl Container {
 
     /// Returns the port at which its node publishes one of its own.
     pub(crate) fn host_port(&self, port: u16) -> Option<u16> {
-        let entry = entries(&self.ports).iter().find(|one| one["TargetPort"] == port && one["Protocol"] == "tcp")?;
+        let entry = entries(&self.ports)
+            .iter()
+            .find(|published| published["TargetPort"] == port && published["Protocol"] == "tcp")?;
         entry["PublishedPort"].as_u64()?.try_into().ok()
     }
 
     /// Returns the file in which it has a secret, by the secret's name.
     pub(crate) fn secret_file(&self, name: &str) -> Option<String> {
         let secret =
-            entries(&self.template["ContainerSpec"]["Secrets"]).iter().find(|one| one["SecretName"] == name)?;
+            entries(&self.template["ContainerSpec"]["Secrets"]).iter().find(|secret| secret["SecretName"] == name)?;
         let file = secret["File"]["Name"].as_str()?;
         Some(if file.starts_with('/') { file.to_owned() } else { format!("/run/secrets/{file}") })
     }
@@ -128,7 +130,8 @@ impl Docker {
         match read(services.to_vec()).await {
             // The engine fails for all if one is missing.
             Err(fault) if fault.is_not_found() => {
-                let left: Vec<ServiceId> = self.services(Some(services)).await?.into_iter().map(|one| one.id).collect();
+                let left: Vec<ServiceId> =
+                    self.services(Some(services)).await?.into_iter().map(|service| service.id).collect();
                 if left.is_empty() { Ok(Vec::new()) } else { read(left).await }
             }
             all => all,

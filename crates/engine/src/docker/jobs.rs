@@ -115,8 +115,8 @@ impl Docker {
     /// Lists the jobs of pinnace: their names, each with the id of its change.
     pub async fn jobs(&self) -> Result<Vec<(String, String)>, DockerError> {
         let all: Value = self.get("reading the jobs", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
-        let job = |one: &Value| {
-            Some((one["Spec"]["Name"].as_str()?.to_owned(), one["Spec"]["Labels"][JOB].as_str()?.to_owned()))
+        let job = |service: &Value| {
+            Some((service["Spec"]["Name"].as_str()?.to_owned(), service["Spec"]["Labels"][JOB].as_str()?.to_owned()))
         };
         Ok(all
             .as_array()

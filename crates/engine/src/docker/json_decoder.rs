@@ -159,7 +159,7 @@ impl ServiceJson<'_> {
         let moment = |value: &Value| offset.read(value.as_str()?);
         let previous_differs =
             previous.as_ref().map(|previous| spec_fields::differences(&spec, previous)).unwrap_or_default();
-        let places = spec_fields::places(&spec);
+        let editable_fields = spec_fields::editable_fields(&spec);
         // From here on the spec has no places any more.
         let hashes = spec_fields::spec_hashes(&mut spec);
         let published = ports(&spec);
@@ -178,7 +178,7 @@ impl ServiceJson<'_> {
             created: moment(&self.created),
             updated: moment(&self.updated),
             labels: labels(&spec, "/Labels"),
-            places,
+            editable_fields,
             rest: hashes.rest,
             template: hashes.template,
             previous: previous_places,
@@ -227,8 +227,8 @@ pub(super) fn service(raw: &RawValue, offset: ClockOffset) -> Option<Service> {
 fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifference]) -> Option<Box<ComparedSpecs>> {
     let runtime = previous.pointer("/TaskTemplate/Runtime").cloned();
     spec_fields::strip(previous.get_mut("TaskTemplate")?);
-    let is_outer_part = |one: &SpecDifference| match one.path.as_str() {
-        "/Labels" => !one.names.iter().all(|name| is_bookkeeping(name)),
+    let is_outer_part = |difference: &SpecDifference| match difference.path.as_str() {
+        "/Labels" => !difference.names.iter().all(|name| is_bookkeeping(name)),
         path => path == PORTS,
     };
     let differs = spec.get("TaskTemplate")? != &previous["TaskTemplate"] || differences.iter().any(is_outer_part);

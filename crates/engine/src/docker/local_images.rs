@@ -62,8 +62,10 @@ impl Docker {
     pub(crate) async fn build_of(&self, task: &str) -> Result<Vec<String>, DockerError> {
         let query = filters(&[("label", &[format!("{TASK}={task}").as_str()])]);
         let all: Vec<Value> = self.get("reading the containers", &format!("/containers/json?all=1&{query}")).await?;
-        let container = all.iter().find(|one| one["Labels"][TASK] == task);
-        let Some(id) = container.and_then(|one| Digest::parse(one["ImageID"].as_str()?)) else { return Ok(Vec::new()) };
+        let container = all.iter().find(|container| container["Labels"][TASK] == task);
+        let Some(id) = container.and_then(|container| Digest::parse(container["ImageID"].as_str()?)) else {
+            return Ok(Vec::new());
+        };
         let image = self.image_json(id.as_str()).await?.unwrap_or_default();
         let digests = Vec::<String>::deserialize(&image["RepoDigests"]).unwrap_or_default();
         Ok([id.to_string()].into_iter().chain(digests).collect())

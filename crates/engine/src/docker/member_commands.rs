@@ -46,7 +46,7 @@ impl Docker {
         asked: &[ServiceId],
         job: &Job,
     ) -> Result<Option<Vec<CommandAnswer>>, DockerError> {
-        let ids: Vec<ServiceId> = rule.cluster.iter().map(|one| one.id.clone()).collect();
+        let ids: Vec<ServiceId> = rule.cluster.iter().map(|member| member.id.clone()).collect();
         let (command, mut containers, nodes, info) = tokio::try_join!(
             self.member_command(&rule.service, label),
             self.containers(&ids),
@@ -54,9 +54,9 @@ impl Docker {
             self.info()
         )?;
         let (Some(command), nodes) = (command, nodes_by_id(nodes)) else { return Ok(None) };
-        containers.retain(|one| nodes.get(&one.node).is_some_and(|node| node.state != NodeState::Down));
+        containers.retain(|container| nodes.get(&container.node).is_some_and(|node| node.state != NodeState::Down));
         let ask = async |(nth, id): (usize, &ServiceId)| {
-            let Some(container) = containers.iter().find(|one| one.service == *id) else {
+            let Some(container) = containers.iter().find(|container| container.service == *id) else {
                 return CommandAnswer::NoTask;
             };
             let is_here = container.node == info.engine.node;
@@ -65,7 +65,7 @@ impl Docker {
                 address(container, &containers).or(of_node.map(|node| node.address.as_str())).unwrap_or("127.0.0.1");
             let (command, variable) = (words(&command, address), format!("{MEMBER}={address}"));
             // A node that is about to be drained takes no job; that of another member has the image too.
-            let mut hosts = [container].into_iter().chain(&containers).map(|one| &one.node);
+            let mut hosts = [container].into_iter().chain(&containers).map(|container| &container.node);
             let answer = match hosts.find(|id| nodes.get(*id).is_some_and(Node::takes_tasks)) {
                 _ if is_here => self.exec_to_end(container, &command, variable).await,
                 Some(host) => {

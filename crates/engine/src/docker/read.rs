@@ -291,7 +291,7 @@ mod tests {
         assert_eq!(service.policy.on_failure, FailureAction::Rollback);
         assert!(service.policy.start_first && service.policy.explicit);
         assert_eq!((service.policy.parallelism, service.policy.monitor), (2, Duration::from_secs(2)));
-        assert_eq!(service.places.platforms.path, "/TaskTemplate/Placement");
+        assert_eq!(service.editable_fields.platforms.path, "/TaskTemplate/Placement");
     }
 
     #[test]

@@ -56,13 +56,13 @@ impl ServiceRevision {
             return self.rewrite_state(rewrite);
         }
         let Some(restore) = step.restore() else { return self.edit_state(&step.edits) };
-        let (content, places) = (content(&self.spec), &self.service.places);
+        let (content, editable_fields) = (content(&self.spec), &self.service.editable_fields);
         let number = |value: &Option<Value>| value.as_ref().and_then(Value::as_u64).unwrap_or(0);
         let is_at = |direction| {
             let end = restore.toward(direction);
             let platforms = self.spec.pointer(&format!("{PLACEMENT}/Platforms"));
-            places.image == step.toward(direction)
-                && (platforms, number(&places.force.value)) == (end.platforms.as_ref(), number(&end.force))
+            editable_fields.image == step.toward(direction)
+                && (platforms, number(&editable_fields.force.value)) == (end.platforms.as_ref(), number(&end.force))
                 && has_parts(&content, &end.copy)
         };
         match (is_at(Direction::Forward), is_at(Direction::Back)) {

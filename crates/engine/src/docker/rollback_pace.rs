@@ -163,12 +163,16 @@ fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
 
 /// Returns whether two specs mean the same, and have the same text in their templates.
 fn is_same(mut one: Value, mut other: Value) -> bool {
-    let places = |spec: &Value| {
-        let places = spec_fields::places(spec);
-        (places.image, places.platforms.value.filter(Value::is_array), places.force.value.filter(|count| *count != 0))
+    let editable_fields = |spec: &Value| {
+        let editable_fields = spec_fields::editable_fields(spec);
+        (
+            editable_fields.image,
+            editable_fields.platforms.value.filter(Value::is_array),
+            editable_fields.force.value.filter(|count| *count != 0),
+        )
     };
     spec_fields::differences(&one, &other).is_empty()
-        && places(&one) == places(&other)
+        && editable_fields(&one) == editable_fields(&other)
         && spec_fields::spec_hashes(&mut one).template == spec_fields::spec_hashes(&mut other).template
 }
 

@@ -12,7 +12,7 @@ use super::events::Event;
 use super::http_client::LongRequest;
 
 /// An engine whose clock is behind sends what it has at once, and then keeps the stream open.
-const PATIENCE: Duration = Duration::from_secs(2);
+const EVENTS_TIMEOUT: Duration = Duration::from_secs(2);
 /// The engine keeps 256 events, and one can change both the image and the replicas.
 const MOST: usize = 512;
 
@@ -46,7 +46,7 @@ impl Docker {
                 }
             }
         };
-        let _ = tokio::time::timeout(PATIENCE, read).await;
+        let _ = tokio::time::timeout(EVENTS_TIMEOUT, read).await;
         vec![Observation::OldestEvent(oldest), Observation::NodeReturns(returns), Observation::ServiceEvents(found)]
     }
 }

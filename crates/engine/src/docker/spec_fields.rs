@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 /// Returns the places of a service's spec that an image update edits.
 ///
 /// The image text is exact, not cleaned: it is compared with the engine's and posted to it.
-pub(super) fn places(spec: &Value) -> EditableFields {
+pub(super) fn editable_fields(spec: &Value) -> EditableFields {
     let image = spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap_or_default().to_owned();
     let template = spec.get("TaskTemplate");
     if template.is_none_or(Value::is_null) {
@@ -27,17 +27,17 @@ pub(super) fn places(spec: &Value) -> EditableFields {
     let update = SpecField { path: UPDATE_POLICY.to_owned(), value: spec.get("UpdateConfig").cloned(), alone: false };
     EditableFields {
         update: Some(update),
-        ..places_of(image, member("Placement").cloned(), member("ForceUpdate").cloned())
+        ..editable_fields_of(image, member("Placement").cloned(), member("ForceUpdate").cloned())
     }
 }
 
 /// Returns the places of a previous spec, without its update policy: that is not part of what ran.
 pub(super) fn previous_places(spec: &Value) -> EditableFields {
-    EditableFields { update: None, ..places(spec) }
+    EditableFields { update: None, ..editable_fields(spec) }
 }
 
 /// Returns the places of a task's spec from its parts; it has the structure of a service's `TaskTemplate`.
-pub(super) fn places_of(image: String, placement: Option<Value>, force: Option<Value>) -> EditableFields {
+pub(super) fn editable_fields_of(image: String, placement: Option<Value>, force: Option<Value>) -> EditableFields {
     let platforms = match placement {
         Some(Value::Object(mut placement)) => {
             let value = placement.remove("Platforms");
@@ -135,7 +135,7 @@ const NAMED: [(&str, &str); 6] = [
 pub(super) fn differences(spec: &Value, previous: &Value) -> Vec<SpecDifference> {
     let mut found = Vec::new();
     compare(Some(spec), Some(previous), "", &mut found);
-    found.sort_by(|one: &SpecDifference, other| one.path.cmp(&other.path));
+    found.sort_by(|difference: &SpecDifference, other| difference.path.cmp(&other.path));
     found
 }
 
@@ -195,8 +195,10 @@ fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<
     }
     let differs =
         |(name, value): &(&(&str, bool), &Vec<&Value>), all: &Entries<'_>| name.1 && all.get(*name) != Some(*value);
-    let changed =
-        after.iter().filter(|one| differs(one, &before)).chain(before.iter().filter(|one| differs(one, &after)));
+    let changed = after
+        .iter()
+        .filter(|entry| differs(entry, &before))
+        .chain(before.iter().filter(|entry| differs(entry, &after)));
     let mut names: Vec<String> = changed.map(|((name, _), _)| clean(name)).collect();
     names.sort();
     names.dedup();
@@ -269,7 +271,7 @@ mod tests {
 
     #[test]
     fn the_highest_absent_parent() {
-        let platforms = |template: Value| places(&json!({ "TaskTemplate": template })).platforms;
+        let platforms = |template: Value| editable_fields(&json!({ "TaskTemplate": template })).platforms;
         let full = json!([{"OS": "linux"}]);
         assert_eq!(platforms(json!({})), place(PLACEMENT, None));
         assert_eq!(platforms(json!({"Placement": null})), place(PLACEMENT, Some(Value::Null)));
@@ -279,10 +281,11 @@ mod tests {
         assert_eq!(platforms(json!({"Placement": {"Platforms": null}})), alone(Some(Value::Null)));
         assert_eq!(platforms(json!({"Placement": {"Platforms": full}})), alone(Some(full)));
         assert!(!platforms(json!({"Placement": {"Platforms": [], "MaxReplicas": 1}})).alone);
-        let read = places(&json!({"TaskTemplate": {"ContainerSpec": {"Image": "a\u{1b}b"}, "ForceUpdate": 3}}));
+        let read =
+            editable_fields(&json!({"TaskTemplate": {"ContainerSpec": {"Image": "a\u{1b}b"}, "ForceUpdate": 3}}));
         assert_eq!(read.image, "a\u{1b}b");
         assert_eq!(read.force, place(FORCE, Some(json!(3))));
-        assert_eq!(places(&json!({})).platforms, place(TEMPLATE, None));
+        assert_eq!(editable_fields(&json!({})).platforms, place(TEMPLATE, None));
     }
 
     #[test]
@@ -349,7 +352,7 @@ mod tests {
         assert!(specs.len() > 50, "{} specs", specs.len());
         for (file, raw) in specs {
             let spec: Value = serde_json::from_str(&raw).unwrap();
-            let places = places(&spec);
+            let editable_fields = editable_fields(&spec);
             let platforms = json!([{"Architecture": "riscv64", "OS": "linux"}]);
             let whole = |place: &SpecField| match place.path.as_str() {
                 PLACEMENT => json!({ "Platforms": platforms }),
@@ -362,9 +365,13 @@ mod tests {
                 kept: false,
             };
             let mut edits = vec![
-                edit(IMAGE, Some(json!(places.image)), json!("other/image:1@sha256:0")),
-                edit(&places.platforms.path, places.platforms.value.clone(), whole(&places.platforms)),
-                edit(FORCE, places.force.value.clone(), json!(41)),
+                edit(IMAGE, Some(json!(editable_fields.image)), json!("other/image:1@sha256:0")),
+                edit(
+                    &editable_fields.platforms.path,
+                    editable_fields.platforms.value.clone(),
+                    whole(&editable_fields.platforms),
+                ),
+                edit(FORCE, editable_fields.force.value.clone(), json!(41)),
                 edit("/UpdateConfig", spec.get("UpdateConfig").cloned(), json!({"Order": "start-first"})),
             ];
             if spec.pointer("/Mode/Replicated").is_some() {

@@ -121,9 +121,12 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
             .map(PartReference::Source)
             .into_iter()
             .collect(),
-        NETWORKS => {
-            value.as_array().into_iter().flatten().map(|one| PartReference::Network(text(one, "/Target"))).collect()
-        }
+        NETWORKS => value
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|network| PartReference::Network(text(network, "/Target")))
+            .collect(),
         _ => Vec::new(),
     }
 }

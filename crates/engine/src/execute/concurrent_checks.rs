@@ -32,7 +32,10 @@ pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result
 /// Returns the nodes that run no tasks of a plan's services any more when a change begins, or is taken over: the order to
 /// do so knew of them.
 pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<Concern> {
-    plan.active().flat_map(|(_, step)| Interference::of_nodes(step, nodes)).map(|one| one.concern).collect()
+    plan.active()
+        .flat_map(|(_, step)| Interference::of_nodes(step, nodes))
+        .map(|interference| interference.concern)
+        .collect()
 }
 
 impl ChangeRun {
@@ -43,7 +46,8 @@ impl ChangeRun {
         let record = self.record.clone();
         let mut found = self.insist(|| concurrent_changes(&cluster, &record.plan)).await?;
         found.extend(Interference::of_nodes(step, &self.insist(|| cluster.docker.nodes()).await?));
-        let Some(new) = found.into_iter().find(|one| !self.progress.answered.contains(&one.concern)) else {
+        let Some(new) = found.into_iter().find(|interference| !self.progress.answered.contains(&interference.concern))
+        else {
             return Ok(false);
         };
         self.stop_for(at, Some(new.concern), new.text);

@@ -10,7 +10,7 @@ use super::run::ChangeRun;
 
 const LINES: usize = 10;
 /// The most time by which a silent node delays the rollback.
-const PATIENCE: Duration = Duration::from_secs(5);
+const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ChangeRun {
     pub(super) async fn quote_output(&mut self, at: usize) {
@@ -25,6 +25,6 @@ impl ChangeRun {
     }
 
     pub(super) async fn read_output(&self, task: &str) -> Option<Postmortem> {
-        tokio::time::timeout(PATIENCE, Box::pin(self.cluster.postmortem(task))).await.ok()
+        tokio::time::timeout(LOG_TIMEOUT, Box::pin(self.cluster.postmortem(task))).await.ok()
     }
 }

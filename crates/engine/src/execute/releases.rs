@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::docker::{DockerError, KeptRelease, NotKept};
 
 /// The longest that a change waits for a release to be stored.
-const PATIENCE: Duration = Duration::from_secs(10);
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 
 async fn capture(
     cluster: &Cluster,
@@ -42,7 +42,7 @@ pub(super) async fn keep_before(cluster: &Cluster, plan: &Plan, settle: Duration
 async fn in_time(
     keep: impl Future<Output = Result<Option<KeptRelease>, NotKept>>,
 ) -> Result<Option<KeptRelease>, String> {
-    match tokio::time::timeout(PATIENCE, Box::pin(keep)).await {
+    match tokio::time::timeout(STORE_TIMEOUT, Box::pin(keep)).await {
         Ok(kept) => kept.map_err(|error| error.to_string()),
         Err(_) => Err("the swarm took too long to store a release".to_owned()),
     }

@@ -26,7 +26,7 @@ use crate::observe::confirmed_nodes;
 /// The interval between two attempts of a claim whose result is unknown.
 const RETRY: Duration = Duration::from_millis(500);
 /// The time after which a claim with an unknown result is given up; a leader election takes up to half of it.
-const PATIENCE: Duration = Duration::from_secs(60);
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Checks a plan, journals it and claims the group's next number for it.
 pub(super) async fn begin(
@@ -146,7 +146,7 @@ async fn claim(
             Ok(ClaimResult::Taken(slot)) => return Err(taken(*slot, &record.change)),
             Ok(ClaimResult::Blocked(config)) => return Err(StartRefusal::NumberBlocked { config }),
             Err(fault @ DockerError::ReadOnly { .. }) => return Err(StartRefusal::Fault(fault)),
-            Err(fault) if cluster.docker.clock().boottime().saturating_sub(began) > PATIENCE => {
+            Err(fault) if cluster.docker.clock().boottime().saturating_sub(began) > CLAIM_TIMEOUT => {
                 return Err(StartRefusal::Unknown { why: fault.why() });
             }
             Err(_) => tokio::time::sleep(RETRY).await,

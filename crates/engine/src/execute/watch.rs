@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_to_provide};
 use pinnace_core::plan::{Direction, StepState};
-use pinnace_core::rollout::{EditedFieldsState, Verdict};
+use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::RepairWatch;
 
@@ -244,10 +244,10 @@ impl<'a> Watch<'a> {
         run: &mut ChangeRun,
         tasks: impl IntoIterator<Item = TaskLine>,
         update: String,
-        verdict: &Verdict,
+        verdict: &Convergence,
     ) {
         let tasks: Vec<TaskLine> = tasks.into_iter().take(SHOWN).collect();
-        let wait = if let Verdict::Pending(wait) = verdict { Some(wait.clone()) } else { None };
+        let wait = if let Convergence::Pending(wait) = verdict { Some(wait.clone()) } else { None };
         let known = run.progress.steps.get(self.turn.at);
         if !known.is_some_and(|known| known.tasks == tasks && known.update == update && known.wait == wait) {
             run.emit(ChangeEventKind::Tasks { unit: self.turn.at, tasks, update, wait });

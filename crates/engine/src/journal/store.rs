@@ -253,8 +253,9 @@ impl Journal {
     /// Removes the objects that the journal need not keep; what cannot be removed now is left for the next
     /// time.
     pub async fn prune(&self) -> Result<(), DockerError> {
-        let read =
-            |one: ConfigObject| StoredConfig::read(&one.id, one.index, one.created, &one.name, &one.labels, &one.data);
+        let read = |config: ConfigObject| {
+            StoredConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
+        };
         for chain in doomed(&self.store.named(&[RECORD, SLOT, LOG], read).await?) {
             for id in chain {
                 if let Err(fault) = self.store.remove(&id).await {
@@ -385,8 +386,9 @@ impl Journal {
 
     /// Reads all entries of the journal, also those that cannot be read.
     pub async fn audited(&self) -> Result<Vec<AuditedConfig>, DockerError> {
-        let read =
-            |one: ConfigObject| AuditedConfig::read(&one.id, one.index, one.created, &one.name, &one.labels, &one.data);
+        let read = |config: ConfigObject| {
+            AuditedConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
+        };
         self.store.named(&[PREFIX], read).await
     }
 

@@ -97,15 +97,16 @@ impl RegistryClientInner {
             referrers = or_note(index, &mut failure).manifests.unwrap_or_default();
         }
         // The index under the tag names the type of each one's empty configuration.
-        referrers.retain(|one| {
-            ["", "application/vnd.oci.empty.v1+json", LEGACY_REFERRER].contains(&&*one.artifact_type)
-                || one.artifact_type.starts_with(BUNDLE)
+        referrers.retain(|referrer| {
+            ["", "application/vnd.oci.empty.v1+json", LEGACY_REFERRER].contains(&&*referrer.artifact_type)
+                || referrer.artifact_type.starts_with(BUNDLE)
         });
         let mut is_cut = next.is_some() || referrers.len() > MANY;
         let referrers: Vec<Digest> =
-            referrers.iter().rev().filter_map(|one| Digest::parse(&one.digest)).take(MANY).collect();
+            referrers.iter().rev().filter_map(|referrer| Digest::parse(&referrer.digest)).take(MANY).collect();
         for some in referrers.chunks(AT_ONCE) {
-            for listing in join_all(some.iter().map(|one| self.listing(image, format!("manifests/{one}")))).await {
+            for listing in join_all(some.iter().map(|digest| self.listing(image, format!("manifests/{digest}")))).await
+            {
                 layers.extend(or_note(listing, &mut failure).layers.unwrap_or_default());
             }
             layers.retain(Descriptor::may_be_signature);

@@ -26,7 +26,7 @@ const LARGEST: u64 = 1 << 20;
 const BLOCK: u64 = 4096;
 /// The longest wait for the disk. After one that long the cache is not used any more: a home folder can be on a server that
 /// is part of the incident.
-const PATIENCE: Duration = Duration::from_secs(2);
+const DISK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A folder with a file for each object of each repository: a checksum, a line feed, and the object's text.
 #[derive(Debug, Default)]
@@ -98,7 +98,7 @@ impl DiskCache {
         if self.is_slow.load(Ordering::Relaxed) {
             return None;
         }
-        let done = tokio::time::timeout(PATIENCE, spawn_blocking(work)).await;
+        let done = tokio::time::timeout(DISK_TIMEOUT, spawn_blocking(work)).await;
         self.is_slow.fetch_or(done.is_err(), Ordering::Relaxed);
         done.ok()?.ok()
     }

@@ -113,7 +113,7 @@ impl<'a> RuleVerifier<'a> {
                 }
                 if !statement["subject"]
                     .as_array()
-                    .is_some_and(|all| all.iter().any(|one| one["digest"]["sha256"] == hex))
+                    .is_some_and(|all| all.iter().any(|subject| subject["digest"]["sha256"] == hex))
                 {
                     return Err(OTHER_IMAGE.to_owned());
                 }

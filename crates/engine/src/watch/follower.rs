@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::history::recording::{Recorder, Recording, failed_image_queries, reads_closely};
-use pinnace_core::history::{TimelineEntry, incident_timeline};
+use pinnace_core::history::{HistoryEntry, incident_entries};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_core::time::Time;
@@ -109,8 +109,8 @@ impl<'a> Follower<'a> {
 
     fn queries(&mut self, now: Time) -> BTreeSet<FactQuery> {
         let mut wants = failed_image_queries(&self.world, &mut self.facts, now);
-        let timeline = incident_timeline(&self.world, None);
-        let unread = timeline.iter().take(NEWEST).filter_map(TimelineEntry::change).filter(|it| it.record.is_none());
+        let timeline = incident_entries(&self.world, None);
+        let unread = timeline.iter().take(NEWEST).filter_map(HistoryEntry::change).filter(|it| it.record.is_none());
         wants.extend(unread.map(|change| FactQuery::Record(change.slot.change.clone())));
         wants.extend(self.world.watch_databases(&mut self.facts, false, now));
         wants.extend(self.recorder.queries().iter().cloned());

@@ -233,7 +233,7 @@ fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, process: &Process,
         }
     }
     let fresh = records.into_iter().filter_map(|mut record| {
-        let image = |service: &ServiceId| known.get(service).map(|seen| seen.places.image.as_str());
+        let image = |service: &ServiceId| known.get(service).map(|seen| seen.editable_fields.image.as_str());
         record.plan.steps.retain(|step| step.image().is_none_or(|step| image(&step.service) != Some(&step.to.image)));
         if record.plan.steps.is_empty() {
             return None;

@@ -7,14 +7,14 @@ use crate::world::{ConfigOrSecret, World};
 
 pub(super) fn list(world: &World, call: &EngineCall, store: ConfigOrSecret) -> HandlerResult {
     let filters = Filters::read(call, &["id", "label", "name", "names"])?;
-    let found = world.configs(store).filter(|one| {
-        let label = |key: &str| one.labels.get(key).map(String::as_str);
-        filters.any("id", |id| one.id.starts_with(id))
-            && filters.any("name", |name| one.name.starts_with(name))
-            && filters.any("names", |name| one.name == name)
+    let found = world.configs(store).filter(|object| {
+        let label = |key: &str| object.labels.get(key).map(String::as_str);
+        filters.any("id", |id| object.id.starts_with(id))
+            && filters.any("name", |name| object.name.starts_with(name))
+            && filters.any("names", |name| object.name == name)
             && filters.labels("label", label)
     });
-    Ok((200, array(found.map(|one| config(one, store == ConfigOrSecret::Configs)))))
+    Ok((200, array(found.map(|object| config(object, store == ConfigOrSecret::Configs)))))
 }
 
 pub(super) fn one(world: &World, name: &str, store: ConfigOrSecret) -> HandlerResult {

@@ -17,7 +17,7 @@ use crate::world::{ApiError, PullError, World};
 const TIMED_OUT: &str = "net/http: request canceled while waiting for connection (Client.Timeout exceeded while \
                          awaiting headers)";
 /// The engine's timeout for a registry's first answer (`PingV2Registry` in moby's `registry/auth.go`).
-const PATIENCE: Nanos = 15 * SECOND;
+const REGISTRY_PING_TIMEOUT: Nanos = 15 * SECOND;
 
 pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
     let parts = &call.asked.parts;
@@ -46,7 +46,7 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
         let blocked = if world.engine.minor < 43 { faults.blocked_until.saturating_sub(world.now()) } else { 0 };
         let own = match faults.registries.get(&named.host) {
             Some((Misbehaviour::Slow, span)) => *span,
-            Some((Misbehaviour::Hang, _)) => PATIENCE,
+            Some((Misbehaviour::Hang, _)) => REGISTRY_PING_TIMEOUT,
             _ if slow && named.host == "docker.io" => 20 * SECOND,
             _ if slow => 40 * SECOND,
             _ => 0,

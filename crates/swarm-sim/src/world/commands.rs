@@ -23,7 +23,7 @@ impl World {
     /// Prepares a command in a container of a node, or of the leader; returns the id of the exec.
     pub fn create_exec(&mut self, node: Option<&str>, container: &str, order: Value) -> Result<String, ApiError> {
         let here = node.map_or_else(|| self.nodes.values().find(|node| node.leader), |node| self.find_node(node).ok());
-        let is_it = |task: &Task| task.is_alive() && task.container.as_ref().is_some_and(|one| one.id == container);
+        let is_it = |task: &Task| task.is_alive() && task.container.as_ref().is_some_and(|own| own.id == container);
         if !self.tasks.values().any(|task| is_it(task) && task.node.as_ref() == here.map(|node| &node.id)) {
             return Err(ApiError::new(404, format!("No such container: {container}")));
         }
@@ -78,8 +78,9 @@ impl World {
     /// Returns whether most of the services with the same label as a task's have a task that has joined.
     fn has_majority(&self, task: &Task) -> bool {
         let label = &task.spec.value["Labels"]["pinnace.ready"];
-        let members = self.services.values().filter(|one| one.spec.value["Labels"]["pinnace.ready"] == *label);
-        let joined: Vec<bool> = members.map(|one| self.tasks_of(&one.id).any(|task| self.has_joined(task))).collect();
+        let members = self.services.values().filter(|member| member.spec.value["Labels"]["pinnace.ready"] == *label);
+        let joined: Vec<bool> =
+            members.map(|member| self.tasks_of(&member.id).any(|task| self.has_joined(task))).collect();
         joined.iter().filter(|has| **has).count() > joined.len() / 2
     }
 }

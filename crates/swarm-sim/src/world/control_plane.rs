@@ -11,7 +11,7 @@ use super::model::{Nanos, SECOND, Service, TaskState};
 use super::{ServiceUpdate, Timer, World, list};
 
 /// The time that a service has to come up.
-const PATIENCE: Nanos = 300 * SECOND;
+const START_TIMEOUT: Nanos = 300 * SECOND;
 
 /// The control plane, as a scenario's `[control_plane]` gives it. Its databases are made from the labels of the services.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -121,8 +121,10 @@ impl World {
     /// Returns the services of a database in the order of a task: by db node, the primary last, then the supporting ones.
     pub fn database_services(&self, id: &str) -> Vec<&Service> {
         let mut all: Vec<&Service> =
-            self.services.values().filter(|one| label(one, "database.id") == Some(id)).collect();
-        all.sort_by_key(|one| (label(one, "service.id"), label(one, "node.name"), std::cmp::Reverse(&one.spec.name)));
+            self.services.values().filter(|service| label(service, "database.id") == Some(id)).collect();
+        all.sort_by_key(|service| {
+            (label(service, "service.id"), label(service, "node.name"), std::cmp::Reverse(&service.spec.name))
+        });
         all
     }
 
@@ -133,8 +135,9 @@ impl World {
     /// Writes the versions that run into the stored spec, as its monitor does.
     pub fn note_running_versions(&mut self, id: &str) {
         let services = self.database_services(id).into_iter().filter(|service| self.is_up(service));
-        let running = services
-            .filter_map(|one| Some((label(one, "node.name")?.to_owned(), version_of(&one.spec.image)?.to_owned())));
+        let running = services.filter_map(|service| {
+            Some((label(service, "node.name")?.to_owned(), version_of(&service.spec.image)?.to_owned()))
+        });
         let running: BTreeMap<String, String> = running.collect();
         let Some(database) = self.database(id).filter(|database| database.state != "modifying") else { return };
         let shared = database.spec["postgres_version"].clone();
@@ -171,8 +174,9 @@ impl World {
     fn desired_image(&self, id: &str, service: &Service) -> Result<Option<String>, ()> {
         let plane = self.control_plane.as_ref().ok_or(())?;
         let database = plane.databases.get(id).ok_or(())?;
-        let find =
-            |key: &str, name: &str, of: &str| list(&database.spec[of]).iter().find(|one| one[key] == name).ok_or(());
+        let find = |key: &str, name: &str, of: &str| {
+            list(&database.spec[of]).iter().find(|entry| entry[key] == name).ok_or(())
+        };
         Ok(match (label(service, "node.name"), label(service, "service.id")) {
             (_, Some(name)) => {
                 let pin = find("service_id", name, "services")?["orchestrator_opts"]["swarm"]["image"].as_str();
@@ -202,8 +206,10 @@ impl World {
 
     /// Takes the running task of a database one step further.
     pub(super) fn database_task_goes_on(&mut self, id: &str) {
-        let Some(mut task) =
-            self.database(id).and_then(|one| one.tasks.last().cloned()).filter(|task| task.status == "running")
+        let Some(mut task) = self
+            .database(id)
+            .and_then(|database| database.tasks.last().cloned())
+            .filter(|task| task.status == "running")
         else {
             return;
         };
@@ -214,7 +220,7 @@ impl World {
                 task.since = Some(self.now);
             }
             (Some(name), Some(since)) if self.find_service(&name).is_ok_and(|service| !self.is_up(service)) => {
-                if self.now > since + PATIENCE {
+                if self.now > since + START_TIMEOUT {
                     (task.status, task.error) = ("failed", Some(format!("timed out waiting for service {name}")));
                 }
             }

@@ -6,7 +6,7 @@ use super::model::{Id, Nanos, NodeDefect, SECOND, Task, TaskState};
 use super::{ApiError, Timer, World};
 
 /// How long a program retries. It outlasts the gap of an update, but not the default delay of a restart.
-const PATIENCE: Nanos = 2 * SECOND;
+const RETRY_TIME: Nanos = 2 * SECOND;
 
 impl World {
     pub(crate) fn set_defect(&mut self, name: &str, defect: Option<NodeDefect>) -> Result<(), ApiError> {
@@ -77,7 +77,7 @@ impl World {
     fn try_to_serve(&mut self, id: Id) {
         let Some(task) = self.tasks.get(&id).filter(|task| task.state == TaskState::Running) else { return };
         if self.obstacle(task).is_some() {
-            self.plant(PATIENCE, Timer::LastTry(id));
+            self.plant(RETRY_TIME, Timer::LastTry(id));
         } else if let Some(task) = self.tasks.get_mut(&id) {
             task.is_listening = true;
         }

@@ -213,7 +213,7 @@ impl World {
         }
         self.schedule_soon();
         let global =
-            self.services().filter(|one| matches!(one.spec.mode, ServiceMode::Global | ServiceMode::GlobalJob));
+            self.services().filter(|service| matches!(service.spec.mode, ServiceMode::Global | ServiceMode::GlobalJob));
         let global: Vec<Id> = global.map(|service| Id::clone(&service.id)).collect();
         for service in global {
             self.plant(2 * MILLI, Timer::Reconcile(service));
@@ -224,7 +224,8 @@ impl World {
     fn enforce(&mut self, node: &Node, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         // A task that outlived an edit of the constraints is held to the new ones.
-        let constraints = self.services.get(&task.service).map_or(&task.spec.constraints, |one| &one.spec.constraints);
+        let constraints =
+            self.services.get(&task.service).map_or(&task.spec.constraints, |service| &service.spec.constraints);
         let bad = task.desired <= TaskState::Running
             && task.state >= TaskState::Assigned
             && node.availability == "active"

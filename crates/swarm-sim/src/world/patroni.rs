@@ -162,27 +162,28 @@ impl World {
         let server = self.server(&members, cluster);
         let streaming: Vec<&str> = members
             .iter()
-            .filter(|one| matches!(server, Server::Writes | Server::Reads) && self.streams(one, cluster))
-            .map(|one| one.spec.name.as_str())
+            .filter(|member| matches!(server, Server::Writes | Server::Reads) && self.streams(member, cluster))
+            .map(|member| member.spec.name.as_str())
             .collect();
         let leads = |name: &String| cluster.leader.as_ref() == Some(name);
-        let may_lead =
-            |one: &&&Task| streaming.contains(&one.spec.name.as_str()) && variable(one, "SIM_NOFAILOVER").is_none();
+        let may_lead = |member: &&&Task| {
+            streaming.contains(&member.spec.name.as_str()) && variable(member, "SIM_NOFAILOVER").is_none()
+        };
         let synchronous =
-            members.iter().filter(may_lead).min_by_key(|one| one.since).filter(|_| cluster.is_synchronous);
+            members.iter().filter(may_lead).min_by_key(|member| member.since).filter(|_| cluster.is_synchronous);
         let (written, timeline) = (self.now / SECOND % 1_000_000 * 100 + 10_000, cluster.leader_changes + 2);
-        let entry = |one: &&Task| {
-            let is_synchronous = synchronous.is_some_and(|sync| sync.id == one.id);
-            let role = if leads(&one.spec.name) {
+        let entry = |member: &&Task| {
+            let is_synchronous = synchronous.is_some_and(|sync| sync.id == member.id);
+            let role = if leads(&member.spec.name) {
                 "leader"
             } else if is_synchronous {
                 "sync_standby"
             } else {
                 "replica"
             };
-            let tags = json!({ "nofailover": variable(one, "SIM_NOFAILOVER").map(|_| true),
-                "nostream": variable(one, "SIM_NOSTREAM").map(|_| true), "failover_priority": variable(one, "SIM_PRIORITY") });
-            json!({ "name": one.spec.name, "role": role, "state": "running", "lag": 0, "tags": tags })
+            let tags = json!({ "nofailover": variable(member, "SIM_NOFAILOVER").map(|_| true),
+                "nostream": variable(member, "SIM_NOSTREAM").map(|_| true), "failover_priority": variable(member, "SIM_PRIORITY") });
+            json!({ "name": member.spec.name, "role": role, "state": "running", "lag": 0, "tags": tags })
         };
         let stopped = cluster.known.iter().filter(|(_, stopped)| stopped.is_some_and(|at| self.now < at + TTL));
         let stopped = stopped.map(|(name, _)| json!({ "name": name, "role": "replica", "state": "stopped" }));
@@ -276,8 +277,10 @@ impl World {
         let of = scope(leader)?.to_owned();
         let cluster = self.patroni.get(&of)?;
         let listed = self.rest(leader, "/cluster")?;
-        let role =
-            &listed["members"].as_array()?.iter().find(|one| one["name"] == candidate.spec.name.as_str())?["role"];
+        let role = &listed["members"]
+            .as_array()?
+            .iter()
+            .find(|member| member["name"] == candidate.spec.name.as_str())?["role"];
         let server = self.server(&self.members(&of), cluster);
         Some(match () {
             () if server == Server::Down || (server == Server::Reads && order["failing"] != true) => {

@@ -19,7 +19,7 @@ impl World {
     pub(super) fn published_port(&self, task: &Task, host: &str, port: &str) -> Option<u64> {
         self.nodes.get(task.node.as_ref()?).filter(|node| node.address == host)?;
         let ports = task.spec.value.pointer("/EndpointSpec/Ports")?.as_array()?;
-        ports.iter().find(|one| one["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
+        ports.iter().find(|published| published["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
     }
 
     /// Returns the status with which the task at an address answers; `None` if none does. With `SIM_HOST`, it has to be `named` so.

@@ -93,7 +93,8 @@ impl World {
         let endpoint = service.spec.value.pointer("/EndpointSpec/Mode").and_then(Value::as_str);
         let virtual_ip = endpoint != Some("dnsrr");
         let networks = list(&service.spec.value["TaskTemplate"]["Networks"]).iter();
-        let networks: Vec<String> = networks.filter_map(|one| one["Target"].as_str().map(str::to_owned)).collect();
+        let networks: Vec<String> =
+            networks.filter_map(|network| network["Target"].as_str().map(str::to_owned)).collect();
         if service.allocated || (service.spec.ports.is_empty() && (!virtual_ip || networks.is_empty())) {
             return;
         }

@@ -141,7 +141,7 @@ pub(super) fn settle_question(state: &mut State) {
 pub(super) fn is_moving(state: &State) -> bool {
     let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
     let one = state.model.clusters.get(screen.cluster);
-    one.and_then(|one| find(&one.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
+    one.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
 }
 
 /// Keeps the open window with the details of a step up to date while the change goes on.

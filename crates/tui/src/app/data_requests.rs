@@ -95,7 +95,7 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let is_wrong = |service: &&Service| world.state(&service.id).is_trouble();
     let shown = visible(&state.model, &state.fleet, cluster).filter_map(|row| row.service.as_ref());
     let shown = selection.service_id().into_iter().chain(shown).filter_map(|id| world.services.get(id));
-    let troubled = shown.filter(is_wrong).chain(world.afflicted().take_while(is_wrong));
+    let troubled = shown.filter(is_wrong).chain(world.failing().take_while(is_wrong));
     // A key waits only for the first. The others follow with the next observation.
     let most = if state.fleet.is_awaited { 1 } else { usize::MAX };
     watch_queries(world, &one.facts, troubled.take(most), state.model.now)
@@ -119,7 +119,7 @@ fn attend(state: &mut State, effects: &mut Vec<Effect>) {
             continue;
         }
         let node = node_in_view(state).filter(|_| cluster == state.model.active);
-        let at_keys = state.model.clusters.get(cluster).is_some_and(|one| state.model.reads_closely(one));
+        let at_keys = state.model.clusters.get(cluster).is_some_and(|other| state.model.reads_closely(other));
         let poll = Effect::Poll { cluster, in_view, node, at_keys };
         if state.attended.get(&cluster) != Some(&poll) {
             state.attended.insert(cluster, poll.clone());

@@ -15,7 +15,7 @@ use crate::prompts::{Copyable, TextDialog};
 
 const TITLE: &str = "handover";
 /// The longest wait for records; a change without one is told by its summary.
-const PATIENCE: Duration = Duration::from_secs(3);
+const RECORDS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A handover that was asked for.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +43,7 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     let is_open = matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.title == TITLE);
     state.handover = state.handover.filter(|_| is_open);
     let Some(Awaited { cluster, since }) = state.handover else { return };
-    if !queries(state, cluster).is_empty() && state.model.now.since(since) < PATIENCE {
+    if !queries(state, cluster).is_empty() && state.model.now.since(since) < RECORDS_TIMEOUT {
         return;
     }
     let one = &state.model.clusters[cluster];

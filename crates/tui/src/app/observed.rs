@@ -102,7 +102,7 @@ pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Op
         .model
         .clusters
         .get_mut(cluster)
-        .is_some_and(|one| one.recorder.registries.note(&mut one.facts, host, now, down))
+        .is_some_and(|state| state.recorder.registries.note(&mut state.facts, host, now, down))
     {
         // What the registry confirmed counts no longer, or may be asked for again.
         state.follow_up.knowledge = true;

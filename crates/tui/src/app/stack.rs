@@ -114,7 +114,7 @@ pub fn actions(context: KeyContext) -> impl Iterator<Item = Action> {
 
 /// Returns whether the screen of a context can carry an action out in any state.
 pub(super) fn carries_out(context: KeyContext, action: Action) -> bool {
-    is_motion(action) || is_typing(action) || actions(context).any(|one| one == action)
+    is_motion(action) || is_typing(action) || actions(context).any(|known| known == action)
 }
 
 /// Opens a screen over the others, unless its subject is gone.

@@ -294,7 +294,7 @@ pub fn pace(state: &State) -> TickRate {
         _ => false,
     };
     let waits =
-        |screen: &OpenScreen| matches!(screen, OpenScreen::Plan(plan) if plan.each().any(|one| one.waits.is_some()));
+        |screen: &OpenScreen| matches!(screen, OpenScreen::Plan(plan) if plan.each().any(|part| part.waits.is_some()));
     if state.screens.iter().any(typed) || reading_time::ends_at(state).is_some() {
         TickRate::Quiet
     } else if changes::is_moving(state)

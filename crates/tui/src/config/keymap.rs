@@ -337,7 +337,7 @@ impl Keymap {
                 }
             }
         }
-        rows.sort_by_key(|row| Action::ALL.iter().position(|one| *one == row.action));
+        rows.sort_by_key(|row| Action::ALL.iter().position(|action| *action == row.action));
         rows
     }
 }

@@ -25,5 +25,5 @@ pub(super) fn is_original(context: KeyContext, keys: &KeySequence) -> bool {
         KeyContext::Ask => "enter,C,R,K",
         _ => return context.takes_text(),
     };
-    all.split(',').any(|one| one.parse::<KeySequence>().is_ok_and(|one| one == *keys))
+    all.split(',').any(|text| text.parse::<KeySequence>().is_ok_and(|sequence| sequence == *keys))
 }

@@ -197,7 +197,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, form: &LoginForm) 
     let lines = LoginField::ALL.len() + 1 + kept.len();
     let several = model.clusters.count() > 1;
     let cluster = model.clusters.get(form.cluster).filter(|_| several);
-    let title = cluster.map_or("log in".to_owned(), |one| format!("log in for {}", one.title()));
+    let title = cluster.map_or("log in".to_owned(), |cluster| format!("log in for {}", cluster.title()));
     let inner = window(frame, area, model, &title, (room, lines));
     for (at, field) in LoginField::ALL.into_iter().enumerate() {
         draw(frame, inner, at, &line(form, field, model, usize::from(inner.width)).line());

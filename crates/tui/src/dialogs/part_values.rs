@@ -74,8 +74,8 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
         let name = clean(format!("{} {}", part.word, part.detail).trim_end());
         pen.put(StyleRole::Title, &name).put(StyleRole::Dim, &format!(" · {}", part.fate()));
         let mut own = vec![pen.line()];
-        let known = values.iter().find(|one| one.service == dialog.service && one.key == part.key);
-        for (label, value) in [("now", known.map(|one| &one.now)), ("earlier", known.map(|one| &one.earlier))] {
+        let known = values.iter().find(|shown| shown.service == dialog.service && shown.key == part.key);
+        for (label, value) in [("now", known.map(|shown| &shown.now)), ("earlier", known.map(|shown| &shown.earlier))] {
             let (role, text) = match value {
                 None => (StyleRole::Dim, BLANK),
                 Some(None) => (StyleRole::Dim, "(not set)"),

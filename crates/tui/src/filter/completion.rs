@@ -68,12 +68,12 @@ impl FilterHelp {
         let word = here.cloned().unwrap_or(cursor..cursor);
         let completions = complete((worlds, clusters), &typed[word.clone()]);
         // A word that can still become a right one is no mistake yet.
-        let is_unfinished = |one: &Range<usize>| *one == word && !completions.is_empty();
-        let wrong = |one: &Range<usize>| {
-            let text = mistake((worlds, clusters), &typed[one.clone()])?;
-            Some(FilterMistake { range: one.clone(), text })
+        let is_unfinished = |range: &Range<usize>| *range == word && !completions.is_empty();
+        let wrong = |range: &Range<usize>| {
+            let text = mistake((worlds, clusters), &typed[range.clone()])?;
+            Some(FilterMistake { range: range.clone(), text })
         };
-        let mistake = words.iter().filter(|one| !is_unfinished(one)).find_map(wrong);
+        let mistake = words.iter().filter(|range| !is_unfinished(range)).find_map(wrong);
         Self { completions, inserted: None, mistake, word }
     }
 

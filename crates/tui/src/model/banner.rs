@@ -78,7 +78,7 @@ pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let Some((host, outage)) = cluster.recorder.registries.outage() else {
         return limit.or_else(|| lost_releases(&cluster.world));
     };
-    let earlier = if outage.is_least { " or earlier" } else { "" };
+    let earlier = if outage.or_earlier { " or earlier" } else { "" };
     let since = outage.since.clock(model.offset);
     Some(Banner {
         text: format!("unreachable from here since {}{earlier}: {}", &since[..5], clean(host)),

@@ -79,13 +79,13 @@ impl Clusters {
         let swarms: Vec<String> = world.refused_swarms.iter().chain([&world.engine.swarm]).cloned().collect();
         for swarm in swarms.into_iter().filter(|swarm| !swarm.is_empty()) {
             let configured = settings.protection_of_swarm(&swarm);
-            let guard_for = |one: &ClusterState| match &one.world {
-                world if world.engine.swarm == swarm => Some(one.guard),
+            let guard_for = |cluster: &ClusterState| match &cluster.world {
+                world if world.engine.swarm == swarm => Some(cluster.guard),
                 // What it shares with the entries of its own swarm says nothing about another one.
-                world => world.refused_swarms.contains(&swarm).then_some(one.own_guard.unwrap_or(one.guard)),
+                world => world.refused_swarms.contains(&swarm).then_some(cluster.own_guard.unwrap_or(cluster.guard)),
             };
             let guard = self.0.iter().filter_map(guard_for).fold(configured, Ord::max);
-            for one in self.0.iter_mut().filter(|one| one.world.engine.swarm == swarm) {
+            for one in self.0.iter_mut().filter(|cluster| cluster.world.engine.swarm == swarm) {
                 one.own_guard.get_or_insert(one.guard);
                 one.guard = guard;
             }

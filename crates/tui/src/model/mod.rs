@@ -96,14 +96,14 @@ impl Focus {}
 
 impl Model {
     pub(crate) fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
-        let known = |one: ClusterState| ClusterState {
-            facts: one
+        let known = |cluster: ClusterState| ClusterState {
+            facts: cluster
                 .facts
                 .with_contracts(&config.contracts)
                 .with_bases(&config.settings.bases)
                 .with_rules(&config.settings.trust, &config.settings.tag_patterns)
-                .with_control_plane(config.settings.control_plane(&one.name)),
-            world: one.world.with_stuck_time(config.settings.stuck()),
+                .with_control_plane(config.settings.control_plane(&cluster.name)),
+            world: cluster.world.with_stuck_time(config.settings.stuck()),
             ..one
         };
         let clusters = Clusters::new(clusters.into_iter().map(known).collect());

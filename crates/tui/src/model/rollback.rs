@@ -121,7 +121,7 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
         CandidateSource::OldTask => "from an old task",
         _ => "",
     };
-    let past = evidence(world, service, &way.places.image);
+    let past = evidence(world, service, &way.editable_fields.image);
     let ago = match way.at {
         _ if let CandidateSource::Release(number) = way.source => format!("from release {number}"),
         _ if past.in_sibling => "runs in another db node".to_owned(),
@@ -131,11 +131,11 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
         None => String::new(),
     };
     let note = [ago.as_str(), source].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
-    let (image, _) = apart(&way.places.image, service.image());
+    let (image, _) = apart(&way.editable_fields.image, service.image());
     let doubt = if way.may_be_present_build(world, &one.facts, service) { "?" } else { "" };
     RollbackTargetSummary {
         image: clean(&format!("{image}{doubt}")),
-        undoes_rollback: undoes_rollback(world, service, &way.places.image),
+        undoes_rollback: undoes_rollback(world, service, &way.editable_fields.image),
 
         note,
         parts: undone_parts(one, service, way),
@@ -147,7 +147,7 @@ fn undone_parts(one: &ClusterState, service: &Service, way: &RollbackTarget) -> 
     let names = revisions(&one.world, service).first()?.part_names(target);
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
-        with_image: !same(&way.places.image, service.image()),
+        with_image: !same(&way.editable_fields.image, service.image()),
     })
 }
 

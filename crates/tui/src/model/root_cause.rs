@@ -1,6 +1,6 @@
 //! The way back that `R` offers where another service is to blame.
 
-use pinnace_core::diagnosis::cause::{causes, root_to_mend, way_before_last_deploy};
+use pinnace_core::diagnosis::cause::{causes, root_cause, way_before_last_deploy};
 use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
@@ -52,7 +52,7 @@ fn root_of_failing<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&
         world.member_ids(&group).iter().filter_map(|id| world.services.get(id)).filter(|service| scope.holds(service));
     let mut victims =
         members.filter(|service| world.state(&service.id).is_trouble() && !roots.contains_key(&service.id));
-    let (root, remedy) = root_to_mend(world, victims.next()?)?;
+    let (root, remedy) = root_cause(world, victims.next()?)?;
     let is_shared = victims.all(|other| roots.get(&root.id).is_some_and(|root| root.victims.contains(&other.id)));
     is_shared.then_some((root, remedy))
 }

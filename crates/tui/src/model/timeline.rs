@@ -1,6 +1,6 @@
 //! The part of the history that a list shows.
 
-use pinnace_core::history::{TimelineEntry, incident_timeline, timeline};
+use pinnace_core::history::{HistoryEntry, history_entries, incident_entries};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -19,11 +19,13 @@ pub enum HistoryScope {
 }
 
 /// Returns the changes and events of a span, newest first.
-pub fn entries<'a>(world: &'a World, span: &HistoryScope) -> Vec<TimelineEntry<'a>> {
+pub fn entries<'a>(world: &'a World, span: &HistoryScope) -> Vec<HistoryEntry<'a>> {
     match span {
-        HistoryScope::All => timeline(world, None),
-        HistoryScope::Everything => incident_timeline(world, None),
-        HistoryScope::Group(group) => timeline(world, Some((group, &Scope::Group))),
-        HistoryScope::Service(group, service) => timeline(world, Some((group, &Scope::Service(service.clone())))),
+        HistoryScope::All => history_entries(world, None),
+        HistoryScope::Everything => incident_entries(world, None),
+        HistoryScope::Group(group) => history_entries(world, Some((group, &Scope::Group))),
+        HistoryScope::Service(group, service) => {
+            history_entries(world, Some((group, &Scope::Service(service.clone()))))
+        }
     }
 }

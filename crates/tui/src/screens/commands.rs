@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::placement::waits_for_placement;
 use pinnace_core::diagnosis::spread::UnevenSpread;
-use pinnace_core::history::{TargetSearch, TimelineEntry};
+use pinnace_core::history::{HistoryEntry, TargetSearch};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pinning::key_for;
 use pinnace_core::pins::{self, PinScope};
@@ -297,7 +297,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
     if selection.service.is_none() && world.database_report(&group).is_some() {
         let members = world.members(&group).filter(|service| world.membership(service).is_some());
         let targets: Vec<_> =
-            members.map(|one| pin_of(model, cluster, group.clone(), one)).collect::<Result<_, _>>()?;
+            members.map(|member| pin_of(model, cluster, group.clone(), member)).collect::<Result<_, _>>()?;
         if !targets.is_empty() {
             return Intent::update(targets, format!("the database of {}", group.name));
         }
@@ -383,7 +383,7 @@ fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(
     if node.is_none_or(|id| plan.steps.iter().any(|step| step.target() == Target::Node(id))) {
         return Ok(());
     }
-    let what = TimelineEntry::Change(newest).describe();
+    let what = HistoryEntry::Change(newest).describe();
     Err(Unavailable::Obstacle(format!("the last change of nodes was of another one: {what}; {older}")))
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::erring::Erring;
-use pinnace_core::history::TimelineEntry;
+use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::{short, without_digest};
 use pinnace_core::swarm::{GroupKey, ServiceMode};
 use pinnace_core::text::name_list::join_names;
@@ -121,5 +121,5 @@ fn rollback_object(model: &Model, selection: &Selection<'_>) -> Option<String> {
 /// Names the change of nodes that the rollback key undoes: `drain wrk-3`.
 pub(crate) fn undone_node_change(model: &Model, selection: &Selection<'_>) -> Option<String> {
     let newest = model.clusters[selection.cluster].world.history(&GroupKey::nodes()).newest_ended()?;
-    Some(middle(&TimelineEntry::Change(newest).describe(), LONGEST_OBJECT))
+    Some(middle(&HistoryEntry::Change(newest).describe(), LONGEST_OBJECT))
 }

@@ -69,7 +69,7 @@ pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledTe
     let lasted =
         health.since.map(|at| model.now.since(at)).filter(|_| health.state.is_trouble() && !health.is_up_again());
     if let Some(lasted) = lasted.filter(|lasted| lasted.as_secs() >= 60) {
-        let or_longer = if health.since_is_least { "+" } else { "" };
+        let or_longer = if health.since_or_earlier { "+" } else { "" };
         text.push((StyleRole::Dim, format!(" for {}{or_longer}", age(lasted))));
     }
     text

@@ -59,7 +59,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     }
     if let Some(managers) = &report.managers {
         // Of a single manager this is no trouble of now.
-        let is_only = world.nodes.values().filter(|one| one.reachability.is_some()).count() == 1;
+        let is_only = world.nodes.values().filter(|manager| manager.reachability.is_some()).count() == 1;
         let role = if report.keeps_majority || is_only { StyleRole::Text } else { StyleRole::Failing };
         let lead = if node.state == NodeState::Ready { "if its machine is stopped, " } else { "" };
         let is_own = world.engine.node == node.id;
@@ -101,7 +101,7 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     if !report.moved.is_empty() {
         summary.put("moved", StyleRole::Text, &describe_moves(&report.moved));
     }
-    let (bound, free): (Vec<_>, Vec<_>) = report.dependents.iter().partition(|one| !one.refusal.is_empty());
+    let (bound, free): (Vec<_>, Vec<_>) = report.dependents.iter().partition(|dependent| !dependent.refusal.is_empty());
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
     for one in bound {
         match reasons.iter_mut().find(|(reason, _)| *reason == one.refusal) {

@@ -3,7 +3,7 @@
 use pinnace_core::change::ChangeState;
 use pinnace_core::diagnosis::cause::is_suspect_node;
 use pinnace_core::finding::Severity;
-use pinnace_core::history::TimelineEntry;
+use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction};
 use pinnace_core::plan::StepState;
 use pinnace_core::report::summary::{Condition, Status};
@@ -69,12 +69,12 @@ pub fn change(state: ChangeState) -> (&'static str, StyleRole) {
 }
 
 /// Returns the symbol and role of an entry of the history.
-pub(crate) fn timeline(entry: &TimelineEntry<'_>) -> (&'static str, StyleRole) {
+pub(crate) fn timeline(entry: &HistoryEntry<'_>) -> (&'static str, StyleRole) {
     match entry {
-        TimelineEntry::Change(entry) if entry.missing_owner().is_some() => change(ChangeState::Detached),
-        TimelineEntry::Change(entry) => change(entry.slot.labels.state),
-        TimelineEntry::Event(happened) => event(happened),
-        TimelineEntry::Gap(_) => ("┆", StyleRole::Unknown),
+        HistoryEntry::Change(entry) if entry.missing_owner().is_some() => change(ChangeState::Detached),
+        HistoryEntry::Change(entry) => change(entry.slot.labels.state),
+        HistoryEntry::Event(happened) => event(happened),
+        HistoryEntry::Gap(_) => ("┆", StyleRole::Unknown),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The table of changes and events.
 
-use pinnace_core::history::TimelineEntry;
+use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::operator_name;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
@@ -26,7 +26,7 @@ pub(crate) fn columns() -> [Column; 5] {
 }
 
 /// Makes the row of an entry. Its `sign` says that it unfolds, or belongs to one that does; `summary` follows its description.
-pub(crate) fn row(model: &Model, entry: &TimelineEntry<'_>, has_group: bool, sign: &str, summary: &str) -> Row {
+pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign: &str, summary: &str) -> Row {
     let (outcome, role) = symbols::timeline(entry);
     let text = if has_group { entry.describe_beside_group(model.offset) } else { entry.describe_at(model.offset) };
     let mut what = Vec::from_iter((!sign.is_empty()).then(|| (StyleRole::Accent, format!("{sign} "))));
@@ -50,7 +50,7 @@ fn when(model: &Model, at: Time) -> String {
     if date == model.now.date(model.offset) { clock[..5].to_owned() } else { format!("{} {}", &date[5..], &clock[..5]) }
 }
 
-fn by(entry: &TimelineEntry<'_>) -> String {
+fn by(entry: &HistoryEntry<'_>) -> String {
     if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() }
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'sta
 }
 
 /// Adds entries to a pane, one line each.
-pub(crate) fn add_entries(pane: &mut Pane<'_>, model: &Model, entries: &[TimelineEntry<'_>]) {
+pub(crate) fn add_entries(pane: &mut Pane<'_>, model: &Model, entries: &[HistoryEntry<'_>]) {
     for entry in entries {
         let (sign, role) = symbols::timeline(entry);
         let age = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();

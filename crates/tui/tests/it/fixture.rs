@@ -65,7 +65,7 @@ pub fn node(name: &str, role: Role) -> Node {
     }
 }
 
-pub fn places(image: &str) -> EditableFields {
+pub fn editable_fields(image: &str) -> EditableFields {
     let place = |path: &str| SpecField { path: path.to_owned(), value: None, alone: false };
     EditableFields {
         image: image.to_owned(),
@@ -91,7 +91,7 @@ impl One {
             created: ago(90 * DAY),
             updated: ago(41 * DAY),
             labels: BTreeMap::new(),
-            places: places(image),
+            editable_fields: editable_fields(image),
             rest: UntouchedHash("rest".into()),
             template: UntouchedHash("template".into()),
             previous: None,
@@ -162,7 +162,7 @@ impl One {
             slot: Some(slot),
             node: (!node.is_empty()).then(|| format!("{node}-id").into()),
             image: self.service.image().into(),
-            places: self.service.places.clone().into(),
+            editable_fields: self.service.editable_fields.clone().into(),
             reserved: Some(std::sync::Arc::new(self.service.needs.reserved.clone())),
             restart_limit: None,
             rest: None,
@@ -187,12 +187,12 @@ impl One {
     /// Sets the image before the last update, which was `seconds` ago, as the engine reports it. A task of that image
     /// ran for a day until then.
     pub fn before(mut self, node: &str, image: &str, seconds: i64) -> Self {
-        self.service.previous = Some(places(image));
+        self.service.previous = Some(editable_fields(image));
         self.service.updated = ago(seconds);
         self = self.task(node, TaskState::Shutdown, seconds, "");
         if let Some(old) = self.tasks.last_mut() {
             old.image = image.into();
-            old.places = places(image).into();
+            old.editable_fields = editable_fields(image).into();
             old.created = ago(seconds + 86_400);
             old.exit_code = Some(0);
         }

@@ -478,7 +478,7 @@ pub fn left(width: u16, height: u16) -> State {
 pub fn has_image(state: &mut State, name: &str, image: &str) {
     let services = bad_night(0).into_iter().map(|one| one.service);
     let mut service = services.into_iter().find(|service| service.name == name).unwrap();
-    image.clone_into(&mut service.places.image);
+    image.clone_into(&mut service.editable_fields.image);
     let seen = vec![Observation::SomeServices(vec![service])];
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
 }

@@ -148,7 +148,7 @@ fn events() -> Vec<ExternalEvent> {
         member: member.into(),
         state: state.into(),
         cause: cause.into(),
-        is_least: state == "failing",
+        or_earlier: state == "failing",
     };
     let deployed = ExternalEventKind::Deployed {
         group: group(),

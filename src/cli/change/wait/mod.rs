@@ -41,7 +41,7 @@ const NAMED: usize = 6;
 #[derive(Default)]
 struct Row {
     name: String,
-    outcome: Outcome,
+    outcome: WaitEnd,
     text: String,
     probed: Probed,
     /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
@@ -51,7 +51,7 @@ struct Row {
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Outcome {
+enum WaitEnd {
     Done,
     TooEarly,
     /// Docker keeps starting a job.
@@ -63,7 +63,7 @@ enum Outcome {
     Failed,
 }
 
-impl Outcome {
+impl WaitEnd {
     fn label(self) -> &'static str {
         match self {
             Self::Done => "done",
@@ -121,7 +121,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             (row.outcome, row.text) = (outcome, text);
         }
         let outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
-        if outcome != Outcome::Open || clock.boottime() >= deadline {
+        if outcome != WaitEnd::Open || clock.boottime() >= deadline {
             break outcome;
         }
         if !args.json && !progress_text::is_logged(&session) {
@@ -144,7 +144,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
 
     let mut verified = Vec::new();
     let mut new_errors = Vec::new();
-    if outcome < Outcome::Open {
+    if outcome < WaitEnd::Open {
         verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
         let changed = rows.keys().filter_map(|id| world.services.get(id)).filter(|service| deploy.has_changed(service));
         let names: Vec<String> = changed.map(|service| service.name.clone()).collect();
@@ -162,7 +162,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
     let mut blamed = Vec::new();
     if verified.iter().any(|site| site.problem().is_some()) {
-        outcome = Outcome::Failed;
+        outcome = WaitEnd::Failed;
         let services = rows.keys().filter_map(|id| world.services.get(id));
         blamed.extend(
             services
@@ -178,11 +178,11 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
     report["new_errors"] = new_errors.iter().map(|(name, error)| new_error_json(name, error)).collect();
     report["verified"] = verified.iter().map(verify::Verified::to_json).collect();
-    if outcome == Outcome::Failed && stores_releases(&session).await {
+    if outcome == WaitEnd::Failed && stores_releases(&session).await {
         // What crashes may be a release already.
         releases::mark_crashes(&session, &world, &group).await;
     }
-    if outcome == Outcome::Done {
+    if outcome == WaitEnd::Done {
         let watched = rows.values().map(|row| row.name.clone()).collect();
         if stores_releases(&session).await
             && let Some(kept) = releases::keep(&session, &world, &group, &watched).await
@@ -207,14 +207,14 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).chain(blamed).collect();
         let mut document = Document::default();
         for row in rows.values() {
-            let sign = if outcome == Outcome::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
+            let sign = if outcome == WaitEnd::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
             document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(&row.text));
             if let Some(mut found) = diagnosis(row).cloned() {
                 found.next.take_if(|_| rolls_back);
                 diagnoses::add(&mut document, &found, &[]);
             }
         }
-        if rolls_back && outcome >= Outcome::Open && !failed.is_empty() {
+        if rolls_back && outcome >= WaitEnd::Open && !failed.is_empty() {
             (report["rollback"], is_back) =
                 Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
         }
@@ -236,17 +236,17 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         conclude(&session, &args.target, outcome, &rows, &verified, release, is_back);
     }
     Ok(match outcome {
-        Outcome::Done => Exit::Done,
-        Outcome::TooEarly | Outcome::Repeats | Outcome::Erring => Exit::Partial,
-        Outcome::Open | Outcome::Failed => Exit::Trouble,
+        WaitEnd::Done => Exit::Done,
+        WaitEnd::TooEarly | WaitEnd::Repeats | WaitEnd::Erring => Exit::Partial,
+        WaitEnd::Open | WaitEnd::Failed => Exit::Trouble,
     })
 }
 
 /// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
 fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, errors: &[(String, NewError)], chosen: OnErrors) {
     let outcome = match chosen {
-        OnErrors::Fail => Outcome::Erring,
-        OnErrors::RollBack => Outcome::Failed,
+        OnErrors::Fail => WaitEnd::Erring,
+        OnErrors::RollBack => WaitEnd::Failed,
         OnErrors::Report => return,
     };
     for row in rows.values_mut() {
@@ -259,8 +259,8 @@ fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, errors: &[(String, NewError
 }
 
 fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
-    let done = rows.values().filter(|row| row.outcome == Outcome::Done).count();
-    let open = rows.values().find(|row| row.outcome == Outcome::Open);
+    let done = rows.values().filter(|row| row.outcome == WaitEnd::Done).count();
+    let open = rows.values().find(|row| row.outcome == WaitEnd::Open);
     let doing = open.map(|row| format!("{}: {}", row.name, row.text)).unwrap_or_default();
     Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
@@ -269,7 +269,7 @@ fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
 fn conclude(
     session: &Session,
     target: &str,
-    outcome: Outcome,
+    outcome: WaitEnd,
     rows: &BTreeMap<ServiceId, Row>,
     verified: &[verify::Verified],
     release: Option<u64>,
@@ -278,7 +278,7 @@ fn conclude(
     let out = &session.out;
     let back = if is_back { " and was rolled back" } else { "" };
     let mut document = Document::default();
-    if outcome == Outcome::Done && !progress_text::is_logged(session) {
+    if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
         for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
             document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
         }
@@ -289,20 +289,20 @@ fn conclude(
     out.print(&document);
     let hint = verified.iter().find_map(verify::Verified::problem).map_or("", |problem| &*problem.hint);
     match outcome {
-        Outcome::Done => {
+        WaitEnd::Done => {
             let mut document = Document::default();
             let kept = release.map(|number| format!(", and is kept as release {number}")).unwrap_or_default();
             document.paragraph("", Tone::Good.of("Done:") + format!(" the deploy of {target} works{kept}"));
             out.print(&document);
         }
-        Outcome::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
-        Outcome::Repeats => out.failure(&format!("Docker keeps repeating a job of {target}"), ""),
-        Outcome::Erring => {
+        WaitEnd::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
+        WaitEnd::Repeats => out.failure(&format!("Docker keeps repeating a job of {target}"), ""),
+        WaitEnd::Erring => {
             let hint = format!("`pinnace rollback {} --last-deploy{}` undoes it", quoted(target), session.option());
             out.failure(&format!("{target} logs errors since its deploy"), &hint);
         }
-        Outcome::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
-        Outcome::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
+        WaitEnd::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
+        WaitEnd::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
     }
 }
 
@@ -310,7 +310,7 @@ async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<Se
     let mut wants: BTreeSet<_> =
         rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     // The return of a node may explain a failure.
-    wants.extend(world.afflicted().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
+    wants.extend(world.failing().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
     for _ in 0..CHANGES {
         session.cluster.learn(&wants, world, &mut Facts::default()).await?;
         wants = rows
@@ -332,7 +332,7 @@ async fn judge(
     standing: Standing,
     probe: Option<&Probe>,
     probed: &mut Probed,
-) -> (Outcome, String) {
+) -> (WaitEnd, String) {
     let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
     if !matches!(
         standing,
@@ -341,7 +341,7 @@ async fn judge(
         *probed = Probed::Unasked;
     } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
         match session.cluster.probe_service(probe, id, &settings.probe_image).await {
-            Err(why) => return (Outcome::Open, format!("probe {probe}: {why}")),
+            Err(why) => return (WaitEnd::Open, format!("probe {probe}: {why}")),
             Ok(None) => *probed = Probed::Passed,
             Ok(Some(answer)) => {
                 let (rounds, since) = match *probed {
@@ -353,28 +353,28 @@ async fn judge(
                 *probed = Probed::Wrong { answer, rounds, since };
                 let is_final = answer.is_final(rounds, now.since(since), Some(settings.stuck()));
                 return if is_final {
-                    (Outcome::Failed, format!("it fails its probe {probe}: {answer}"))
+                    (WaitEnd::Failed, format!("it fails its probe {probe}: {answer}"))
                 } else {
-                    (Outcome::Open, format!("probe {probe}: {answer}"))
+                    (WaitEnd::Open, format!("probe {probe}: {answer}"))
                 };
             }
         }
     }
     match standing {
-        Standing::Waits(wait) => (Outcome::Open, wait.standalone()),
-        Standing::Settles(settle) => (Outcome::Open, format!("watching its tasks for {}", span(settle))),
-        Standing::Failed(why) => (Outcome::Failed, why),
+        Standing::Waits(wait) => (WaitEnd::Open, wait.standalone()),
+        Standing::Settles(settle) => (WaitEnd::Open, format!("watching its tasks for {}", span(settle))),
+        Standing::Failed(why) => (WaitEnd::Failed, why),
         Standing::Paused(why) => {
-            (Outcome::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
+            (WaitEnd::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
         }
-        Standing::TooEarly(why) => (Outcome::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
+        Standing::TooEarly(why) => (WaitEnd::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
         Standing::Repeated(surplus) => {
-            (if surplus.goes_on { Outcome::Repeats } else { Outcome::Done }, surplus.describe())
+            (if surplus.goes_on { WaitEnd::Repeats } else { WaitEnd::Done }, surplus.describe())
         }
-        Standing::Completed => (Outcome::Done, "no run has failed".to_owned()),
+        Standing::Completed => (WaitEnd::Done, "no run has failed".to_owned()),
         Standing::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
-            (Outcome::Done, format!("no task has failed for {}{probe}", span(settle)))
+            (WaitEnd::Done, format!("no task has failed for {}{probe}", span(settle)))
         }
     }
 }

@@ -16,7 +16,7 @@ mod words;
 pub(crate) use chain::replicas_before_stop;
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may_undo_last_deploy};
-pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_to_mend, way_back, way_before_last_deploy};
+pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};
 pub use symptom::{Symptom, short_error};
 
 use self::suspect::{Cause, Objection};
@@ -71,10 +71,10 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
         )
         && worded[0].suspect.kind != SuspectKind::Login;
     if is_wrong || trouble.health.state == HealthState::Updating {
-        let mended = worded.iter().find(|one| !is_by_deploy || one.suspect.kind == SuspectKind::Deploy);
-        diagnosis.next = mended.map(|one| one.next.clone());
+        let mended = worded.iter().find(|worded| !is_by_deploy || worded.suspect.kind == SuspectKind::Deploy);
+        diagnosis.next = mended.map(|worded| worded.next.clone());
     }
-    diagnosis.suspects = worded.into_iter().map(|one| one.suspect).collect();
+    diagnosis.suspects = worded.into_iter().map(|worded| worded.suspect).collect();
     Some(diagnosis)
 }
 
@@ -93,7 +93,7 @@ pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further:
 pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagnosis> {
     let victims = causes(world).nodes.get(&node.id)?;
     let mut found = diagnose(world, facts, world.services.get(victims.first()?)?)?;
-    found.suspects.retain(|one| one.subject == node.hostname);
+    found.suspects.retain(|suspect| suspect.subject == node.hostname);
     let symptom = format!("tasks of {} fail on it", counted(victims.len(), "service"));
     Some(Diagnosis {
         is_wrong: true,

@@ -19,7 +19,7 @@ const COMPARED: usize = 100;
 
 pub fn causes(world: &World) -> &Arc<Causes> {
     world.causes_or(|| {
-        let troubles = world.afflicted().take(COMPARED).filter_map(|service| Trouble::of(world, service));
+        let troubles = world.failing().take(COMPARED).filter_map(|service| Trouble::of(world, service));
         let all: Vec<_> = troubles.map(|trouble| (Chain::default().suspects(&trouble), trouble)).collect();
         let mut causes = Causes { nodes: shared_nodes(&all), roots: BTreeMap::new() };
         for (suspects, trouble) in all {
@@ -44,7 +44,7 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
 pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
     service.memory_limit.is_some()
         && Trouble::of(world, service).is_some_and(|trouble| {
-            !trouble.is_replaced && rank(&trouble).iter().any(|one| matches!(one.cause, Cause::Memory))
+            !trouble.is_replaced && rank(&trouble).iter().any(|suspect| matches!(suspect.cause, Cause::Memory))
         })
 }
 
@@ -78,7 +78,7 @@ fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<RootR
 }
 
 /// Returns the service that is likely why one is in trouble, if pinnace has a way back for it.
-pub fn root_to_mend<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, RootRemedy)> {
+pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, RootRemedy)> {
     if !world.state(&victim.id).is_trouble() {
         return None;
     }

@@ -94,7 +94,7 @@ pub(super) fn decide(suspects: &mut [Suspect<'_>]) {
 }
 
 fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection> {
-    let has_named_edit = |one: &Suspect<'_>| one.link == Some(Link::NamedEdit);
+    let has_named_edit = |suspect: &Suspect<'_>| suspect.link == Some(Link::NamedEdit);
     match (&suspect.cause, &rival.cause) {
         (_, Cause::Service(used)) if suspect.is_deploy() && !has_named_edit(suspect) => match used.event {
             Event::Absent => None,

@@ -50,8 +50,9 @@ impl<'a> Trouble<'a> {
         }
         let replaced = newest.filter(|task| !is_wrong && !service.is_revision_of(task));
         failures.retain(|task| {
-            let is_meant =
-                replaced.map_or(service.is_revision_of(task), |one| one.image == task.image && one.rest == task.rest);
+            let is_meant = replaced.map_or(service.is_revision_of(task), |failure| {
+                failure.image == task.image && failure.rest == task.rest
+            });
             is_meant && task.since.is_some_and(|at| last.since(at) < RECENT && !(is_wrong && Some(at) < health.since))
         });
         let first = failures.last().copied();
@@ -61,7 +62,7 @@ impl<'a> Trouble<'a> {
         let past = Past::of(world, service);
         let deploy = if is_taken_back { past.deploy_of(first?) } else { past.last_deploy() }.cloned();
         let (at, is_forgotten) = if is_wrong {
-            (health.since.unwrap_or(now), health.since_is_least || health.since.is_none())
+            (health.since.unwrap_or(now), health.since_or_earlier || health.since.is_none())
         } else {
             let first = first?;
             (

@@ -11,7 +11,7 @@ use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Node, Service};
 use crate::text::clean;
 use crate::time::{Time, age, span};
-use crate::timeline::limits::{PATIENCE, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{DEFAULT_WAIT, UNATTENDED, USUAL_START};
 use crate::timeline::{RunState, Workload};
 use crate::world::{ServiceEventKind, World};
 
@@ -57,7 +57,7 @@ pub(super) fn around(world: &World, service: &Service, used: &[&Service], began:
         world.members(&group).take(NEIGHBOURS).filter(|other| other.id != service.id).collect();
     let near = || std::iter::once(service).chain(used.iter().copied());
     let nodes: BTreeSet<_> =
-        near().flat_map(|one| world.tasks(&one.id)).filter_map(|task| task.node.as_ref()).collect();
+        near().flat_map(|service| world.tasks(&service.id)).filter_map(|task| task.node.as_ref()).collect();
 
     let mut all = changes(world, service);
     // Its own last change is always of interest.
@@ -126,7 +126,7 @@ fn restart(world: &World, service: &Service) -> Option<Happening> {
     let at = world.timeline(service).restart()?;
     let is_by_write = service
         .last_update()
-        .is_some_and(|written| written <= at && at.since(written) <= PATIENCE && service.has_new_revision());
+        .is_some_and(|written| written <= at && at.since(written) <= DEFAULT_WAIT && service.has_new_revision());
     (!is_by_write).then(|| Happening::new(at, &format!("{} restarted", service.name)))
 }
 

@@ -5,7 +5,7 @@ use crate::history::{Deploy, last_deploy};
 use crate::swarm::postmortem::{LoggedError, Topic};
 use crate::swarm::{GroupKey, HealthState, Service};
 use crate::time::Time;
-use crate::timeline::limits::{CERTAIN_DEPLOY, PATIENCE, USUAL_START};
+use crate::timeline::limits::{CERTAIN_DEPLOY, DEFAULT_WAIT, USUAL_START};
 use crate::world::World;
 
 pub(super) struct SuspectServer<'a> {
@@ -57,7 +57,7 @@ pub(super) fn suspect<'a>(world: &'a World, client: &'a Service, error: &LoggedE
 /// without any error about a connection.
 fn changed_in_between<'a>(world: &'a World, client: &'a Service, error: &LoggedError) -> Option<SuspectServer<'a>> {
     let past = error.past.filter(|past| past.is_beginning && !error.words.topic.is_own())?;
-    let earliest = past.deployed.after(CERTAIN_DEPLOY).max(error.since().before(PATIENCE));
+    let earliest = past.deployed.after(CERTAIN_DEPLOY).max(error.since().before(DEFAULT_WAIT));
     world.used_by(client).take(NEIGHBOURS).find_map(|service| {
         let deploy = last_deploy(world, service).filter(|deploy| (earliest..=error.since()).contains(&deploy.at))?;
         Some(SuspectServer { service, sign: ServerSign::Changed(deploy) })
@@ -86,7 +86,8 @@ fn sign<'a>(world: &'a World, client: &Service, server: &'a Service, error: &Log
     }
 
     // A stack's services are written one after another.
-    let is_just_before = |at: Time| (error.since().before(PATIENCE)..=error.since().after(USUAL_START)).contains(&at);
+    let is_just_before =
+        |at: Time| (error.since().before(DEFAULT_WAIT)..=error.since().after(USUAL_START)).contains(&at);
     if let Some(deploy) = last_deploy(world, server).filter(|deploy| is_just_before(deploy.at)) {
         return Some(ServerSign::Changed(deploy));
     }

@@ -75,7 +75,8 @@ pub struct NodeConditionCheck {
 pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementCondition> {
     let needs = &service.needs;
     let refusals = || judged.iter().flat_map(|judged| &judged.refusals);
-    let is_short = |kind: &ResourceKind| judged.iter().flat_map(JudgedNode::shortages).any(|one| one.kind == *kind);
+    let is_short =
+        |kind: &ResourceKind| judged.iter().flat_map(JudgedNode::shortages).any(|shortage| shortage.kind == *kind);
     let mut found = vec![PlacementCondition::Available];
     let resources = needs.reserved.each().filter(|(kind, amount)| *amount > 0 || is_short(kind));
     found.extend(resources.map(|(kind, amount)| PlacementCondition::Resource(kind, amount)));
@@ -84,7 +85,7 @@ pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementC
     };
     found.extend(needs.plugins.iter().filter(is_missing).cloned().map(PlacementCondition::Plugin));
     found.extend(service.constraints.iter().cloned().map(PlacementCondition::Constraint));
-    let platforms = admitted_platforms(&service.places);
+    let platforms = admitted_platforms(&service.editable_fields);
     found.extend((!platforms.is_empty()).then_some(PlacementCondition::Platform(platforms)));
     found.extend(needs.ports.iter().cloned().map(PlacementCondition::HostModePort));
     found.extend((needs.max_per_node > 0).then_some(PlacementCondition::MaxPerNode(needs.max_per_node)));
@@ -106,7 +107,7 @@ impl PlacementCondition {
         match self {
             Self::Available => result(refusals.contains(&Refusal::Unavailable), node.standing().to_owned()),
             Self::Resource(kind, _) => {
-                let short = judged.shortages().find(|one| one.kind == *kind);
+                let short = judged.shortages().find(|shortage| shortage.kind == *kind);
                 match (short, input.loads.free(node)) {
                     (Some(short), _) => NodeConditionCheck {
                         short: Some(short.by),

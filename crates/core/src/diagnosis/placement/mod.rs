@@ -225,7 +225,7 @@ impl PlacementInput<'_> {
             && !waits_here
             && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
         let own = if has_task { OwnTasks::Leave } else { OwnTasks::Stay };
-        let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.places, own).collect();
+        let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.editable_fields, own).collect();
         // The orchestrator of global services makes no task for such a node, so none can be pending.
         let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
         let verdict = if has_task {
@@ -415,7 +415,7 @@ mod tests {
             setup.web.constraints = vec!["node.role==manager".into(), "node.labels.disk==ssd".into()];
         }),
         ("linux/arm64", "linux/amd64", "unsupported platform on 1 node", |setup| {
-            setup.web.places = arm(&setup.web.places);
+            setup.web.editable_fields = arm(&setup.web.editable_fields);
         }),
         ("port 80/tcp", "used by proxy", "host-mode port already in use on 1 node", |setup| {
             let ports = vec![Port { number: 80, protocol: "tcp".into() }];
@@ -428,9 +428,12 @@ mod tests {
         }),
     ];
 
-    fn arm(places: &crate::swarm::EditableFields) -> crate::swarm::EditableFields {
+    fn arm(editable_fields: &crate::swarm::EditableFields) -> crate::swarm::EditableFields {
         let value = Some(json!([{ "Architecture": "arm64", "OS": "linux" }]));
-        crate::swarm::EditableFields { platforms: SpecField { value, ..places.platforms.clone() }, ..places.clone() }
+        crate::swarm::EditableFields {
+            platforms: SpecField { value, ..editable_fields.platforms.clone() },
+            ..editable_fields.clone()
+        }
     }
 
     /// Returns heading and detail of each condition that the only node does not meet.
@@ -552,9 +555,9 @@ mod tests {
         (&case(6), "pin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into()),
         (
             &|setup| {
-                setup.web.previous = Some(sample::places("r/web:1"));
+                setup.web.previous = Some(sample::editable_fields("r/web:1"));
                 // It ran for a day before the present image came.
-                let old = Service { places: sample::places("r/web:1"), ..setup.web.clone() };
+                let old = Service { editable_fields: sample::editable_fields("r/web:1"), ..setup.web.clone() };
                 let mut ran = sample::task("ran", &old, "a", TaskState::Shutdown, 60);
                 (ran.desired, ran.created) = (TaskState::Shutdown, Some(crate::time::Time(sample::NOW.0 - 86_400_000)));
                 setup.tasks.push(ran);
@@ -564,7 +567,7 @@ mod tests {
         ),
         (
             &|setup| {
-                setup.web.previous = Some(setup.web.places.clone());
+                setup.web.previous = Some(setup.web.editable_fields.clone());
                 setup.web.previous_placement = Some(Box::new(PlacementRules::default()));
                 setup.web.constraints = vec!["node.hostname==b".into()];
             },

@@ -160,7 +160,7 @@ impl<'a> RemedySearch<'a> {
     fn stop_first(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let fits = |judged: &&JudgedNode<'_>| {
-            let refusal = self.input.loads.refusal(judged.node, service, &service.places, OwnTasks::Leave);
+            let refusal = self.input.loads.refusal(judged.node, service, &service.editable_fields, OwnTasks::Leave);
             refusal.is_none() && self.has_old_task(judged)
         };
         let held = self.refused().find(fits)?.refusals.iter().map(|refusal| match refusal {
@@ -203,10 +203,10 @@ impl<'a> RemedySearch<'a> {
             return None;
         };
         let fits = |judged: &&JudgedNode<'_>| {
-            self.input.loads.refusal(judged.node, service, &target.places, OwnTasks::Stay).is_none()
+            self.input.loads.refusal(judged.node, service, &target.editable_fields, OwnTasks::Stay).is_none()
         };
         let nodes = names(self.refused().filter(fits))?;
-        let image = clean(&short(&target.places.image));
+        let image = clean(&short(&target.editable_fields.image));
         Some(
             PlacementRemedy {
                 action: RemedyAction::Rollback,
@@ -221,15 +221,16 @@ impl<'a> RemedySearch<'a> {
     /// A plan of pinnace does not restore constraints and reservations.
     fn last_update(&self) -> Option<Advice<'a>> {
         let service = self.service;
-        let (rules, places) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
+        let (rules, editable_fields) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
         let before = Service { constraints: rules.constraints.clone(), needs: rules.needs.clone(), ..service.clone() };
-        let fits =
-            |judged: &&JudgedNode<'_>| self.input.loads.refusal(judged.node, &before, places, OwnTasks::Stay).is_none();
+        let fits = |judged: &&JudgedNode<'_>| {
+            self.input.loads.refusal(judged.node, &before, editable_fields, OwnTasks::Stay).is_none()
+        };
         let nodes = names(self.refused().filter(fits))?;
-        let also = if places.image == service.image() {
+        let also = if editable_fields.image == service.image() {
             String::new()
         } else {
-            format!(" (this also restores its image, {})", clean(&short(&places.image)))
+            format!(" (this also restores its image, {})", clean(&short(&editable_fields.image)))
         };
         Some(other(
             format!(
@@ -275,8 +276,9 @@ impl<'a> RemedySearch<'a> {
             found.push(other(text, String::new()).on(down));
         }
         for judged in ready.into_iter().take(MOST) {
-            let condition =
-                node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
+            let condition = node_conditions(self.input.world, judged.node)
+                .into_iter()
+                .find(|condition| condition.since().is_some());
             let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
             let why = known.unwrap_or_else(|| judged.node.standing().to_owned());
             found.push(
@@ -474,7 +476,8 @@ impl<'a> RemedySearch<'a> {
         };
         let has_remedy = |judged: &JudgedNode<'_>| {
             let own = OwnTasks::Leave;
-            let fits = || self.input.loads.refusal(judged.node, self.service, &self.service.places, own).is_none();
+            let fits =
+                || self.input.loads.refusal(judged.node, self.service, &self.service.editable_fields, own).is_none();
             (has_one_kind(judged) && self.is_large(judged) >= self.is_large(nearest))
                 || (self.has_old_task(judged) && fits())
         };

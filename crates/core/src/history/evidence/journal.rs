@@ -17,7 +17,9 @@ impl Clues<'_> {
     pub(super) fn add_journal_of_image(&mut self, timeline: &Timeline<'_>) {
         let Self { past, image, .. } = *self;
         let service = past.service;
-        if let Some(last) = past.history().sightings_of(&service.id).find(|seen| same(image, &seen.places.image)) {
+        if let Some(last) =
+            past.history().sightings_of(&service.id).find(|seen| same(image, &seen.editable_fields.image))
+        {
             self.found.push(Clue::seen(last.at));
         }
         self.found.extend(journal_says(past, timeline, image));
@@ -95,7 +97,7 @@ impl Clues<'_> {
 
 /// A step is also done if an operator ended its watch, and proves nothing then.
 fn was_watched(entry: &ChangeEntry) -> bool {
-    entry.slot.labels.orders().iter().all(|one| one.order != OperatorCommand::EndWatch.label())
+    entry.slot.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.label())
 }
 
 /// Returns the proof of a deploy that created the service with this image, and saw it work.

@@ -71,9 +71,10 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
         clues.found.push(Clue::seen(world.heard));
     }
     clues.add_journal_of_image(&timeline);
-    let released = world.releases(group).worked(&service.name).find(|(_, spec)| same(image, &spec.places.image));
+    let released =
+        world.releases(group).worked(&service.name).find(|(_, spec)| same(image, &spec.editable_fields.image));
     clues.found.extend(released.map(|(release, _)| Clue::seen(release.reached)));
-    let has_crashed = world.releases(group).crashed(&service.name).any(|spec| same(image, &spec.places.image));
+    let has_crashed = world.releases(group).crashed(&service.name).any(|spec| same(image, &spec.editable_fields.image));
     if has_crashed && released.is_none() && !same(image, service.image()) {
         // A mark is the last word: it goes when its spec is seen working again.
         clues.found.push(Clue::failed_change(world.heard));
@@ -92,7 +93,7 @@ pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evi
     {
         return Evidence::weigh(&[Clue::failed_change(None)]);
     }
-    let image = &revision.places.image;
+    let image = &revision.editable_fields.image;
     let mut clues = Clues { past, image, found };
     let remembered = world.task_log(&service.id).remembered.iter();
     let remembered =
@@ -200,7 +201,7 @@ mod tests {
         let running = task("r", &service, "r/web:bad", TaskState::Running, 500);
         assert_eq!(healthy(&service, vec![running]).as_deref(), Some("r/web:bad"), "it is well");
         let tasks = vec![failed(1)];
-        service.previous = Some(sample::places("r/web:1"));
+        service.previous = Some(sample::editable_fields("r/web:1"));
         assert_eq!(healthy(&service, tasks).as_deref(), Some("r/web:1"));
     }
 
@@ -330,7 +331,7 @@ mod tests {
     #[test]
     fn what_was_only_written_did_not_run() {
         let mut service = sample::service("pg", "r/pg:17");
-        service.previous = Some(sample::places("r/pg:18"));
+        service.previous = Some(sample::editable_fields("r/pg:18"));
         let ran = |service: &Service, tasks, text: &str| ran_here(&world(service, tasks), service, text);
         assert!(!ran(&service, vec![], "r/pg:18"), "the engine's previous spec is no proof");
         let waits = task("w", &service, "r/pg:17", TaskState::Pending, 5);
@@ -482,7 +483,8 @@ mod tests {
 
     #[test]
     fn what_no_entry_names_has_no_author() {
-        let service = Service { previous: Some(sample::places("r.io/old:1")), ..sample::service("web", "r.io/new:2") };
+        let service =
+            Service { previous: Some(sample::editable_fields("r.io/old:1")), ..sample::service("web", "r.io/new:2") };
         let (world, group) = (World::default(), GroupKey::of(&service));
         assert_eq!(is_known_beside_journal(&world, &group, &service, "r.io/old:1"), Ok(true));
         assert_eq!(claimed_by(&world, &group, &service, "r.io/old:1"), None);

@@ -45,7 +45,7 @@ impl<'a> Outages<'a> {
             let timeline = world.timeline(used);
             let serves = timeline.runs.iter().any(|run| run.is_running() && run.has_lasted);
             if health.state == HealthState::Stopped || (health.state.is_trouble() && !serves) {
-                let began = if health.since_is_least { Some(deployed) } else { stopped.or(health.since) };
+                let began = if health.since_or_earlier { Some(deployed) } else { stopped.or(health.since) };
                 // What was down long before the deploy did not keep the earlier revision from working.
                 outages
                     .periods

@@ -53,7 +53,7 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
         steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
             || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
     });
-    let seen = || history.sightings_of(&service.id).find(|seen| is_named(text, &seen.places.image));
+    let seen = || history.sightings_of(&service.id).find(|seen| is_named(text, &seen.editable_fields.image));
     let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
     match (named, seen()) {
         (Some(entry), _) => Some(format!("change {} by {}", entry.slot.name(), by(&entry.slot.labels.by))),

@@ -43,15 +43,16 @@ pub(super) fn copies<'a>(world: &'a World, group: &GroupKey, service: &Service) 
 
 /// Returns the revision of the spec, and that of the previous spec if it is another one.
 fn of_specs(service: &Service, template: &Arc<TemplateParts>) -> Vec<Revision> {
-    let mut present = Revision::new(&service.places, CandidateSource::Now, template, &service.template);
-    let Some(places) = &service.previous else { return vec![present] };
-    let mut previous = Revision::new(places, CandidateSource::EnginePrevious, template, &service.template);
+    let mut present = Revision::new(&service.editable_fields, CandidateSource::Now, template, &service.template);
+    let Some(editable_fields) = &service.previous else { return vec![present] };
+    let mut previous = Revision::new(editable_fields, CandidateSource::EnginePrevious, template, &service.template);
     if let Some(specs) = &service.compared {
         (previous.template, previous.text) = (Arc::clone(&specs.previous.template), specs.previous.text.clone());
         (present.outer, previous.outer) = (Some(specs.present.outer.clone()), Some(specs.previous.outer.clone()));
     }
     let replaces_tasks = |part: &PartDifference<'_>| part.key.is_in_template() || part.key.path == PORTS;
-    let is_other = !same(&places.image, service.image()) || present.differences(&previous).iter().any(replaces_tasks);
+    let is_other =
+        !same(&editable_fields.image, service.image()) || present.differences(&previous).iter().any(replaces_tasks);
     std::iter::once(present).chain(is_other.then_some(previous)).collect()
 }
 
@@ -69,7 +70,7 @@ fn add_tasks<'a>(world: &'a World, service: &Service, all: &mut Vec<RevisionCopy
         if let Some(copy) = found {
             copy.tasks.push(task);
         } else {
-            let revision = Revision::new(&task.places, CandidateSource::OldTask, template, text);
+            let revision = Revision::new(&task.editable_fields, CandidateSource::OldTask, template, text);
             all.push(RevisionCopy { revision, tasks: vec![task] });
         }
     }
@@ -93,7 +94,7 @@ fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Ve
             }
             Some(_) => {}
             None => {
-                let revision = Revision::new(&spec.places, source, &spec.content.template, &spec.content.text);
+                let revision = Revision::new(&spec.editable_fields, source, &spec.content.template, &spec.content.text);
                 all.push(RevisionCopy { revision: Revision { outer, ..revision }, tasks: Vec::new() });
             }
         }
@@ -108,7 +109,10 @@ fn choose_copy(revision: &mut Revision, tasks: &[&Task]) {
     if revision.source != CandidateSource::Now {
         // The newest come first, and win a draw. A few are enough to choose from.
         let peers = |task: &Task| {
-            running.iter().filter(|other| (&other.rest, &other.places) == (&task.rest, &task.places)).count()
+            running
+                .iter()
+                .filter(|other| (&other.rest, &other.editable_fields) == (&task.rest, &task.editable_fields))
+                .count()
         };
         if let Some(task) = running.iter().take(20).rev().max_by_key(|task| peers(task)) {
             revision.copy_from(task);

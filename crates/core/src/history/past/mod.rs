@@ -96,17 +96,22 @@ impl<'a> Past<'a> {
                 fields_after(self.history(), service, change),
                 CandidateSource::Change(change.entry.slot.change.clone()),
             ),
-            Some(Source::Recorded(seen)) => (seen.places.clone(), CandidateSource::Seen(seen.by.clone())),
+            Some(Source::Recorded(seen)) => (seen.editable_fields.clone(), CandidateSource::Seen(seen.by.clone())),
             Some(Source::PreviousSpec) if let Some(previous) = &service.previous => {
                 (previous.clone(), CandidateSource::EnginePrevious)
             }
-            Some(Source::Task(task)) => ((*task.places).clone(), CandidateSource::OldTask),
-            Some(Source::Release(release, spec)) => (spec.places.clone(), CandidateSource::Release(release.number)),
-            Some(Source::Spec) => (service.places.clone(), CandidateSource::Now),
-            Some(Source::LocalLog) => {
-                (with_image(&service.places, deploy.image, None), CandidateSource::Seen("this machine".into()))
+            Some(Source::Task(task)) => ((*task.editable_fields).clone(), CandidateSource::OldTask),
+            Some(Source::Release(release, spec)) => {
+                (spec.editable_fields.clone(), CandidateSource::Release(release.number))
             }
-            _ => (with_image(&service.places, deploy.image, None), CandidateSource::Seen("Docker's events".into())),
+            Some(Source::Spec) => (service.editable_fields.clone(), CandidateSource::Now),
+            Some(Source::LocalLog) => {
+                (with_image(&service.editable_fields, deploy.image, None), CandidateSource::Seen("this machine".into()))
+            }
+            _ => (
+                with_image(&service.editable_fields, deploy.image, None),
+                CandidateSource::Seen("Docker's events".into()),
+            ),
         };
         RollbackTarget::of_image(fields, source, deploy.until)
     }

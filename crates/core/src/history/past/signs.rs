@@ -248,11 +248,11 @@ impl<'a> Signs<'a, '_> {
         }
         for seen in world.history(group).sightings_of(&service.id) {
             let template = seen.template.as_ref().map(|_| self.template_of(|revision| revision.is_seen_in(seen)));
-            add(&seen.places.image, template.unwrap_or_default(), seen.at, Source::Recorded(seen));
+            add(&seen.editable_fields.image, template.unwrap_or_default(), seen.at, Source::Recorded(seen));
         }
         for (release, spec) in world.releases(group).targets(&service.name) {
             let template = self.template_of(|revision| revision.is_in(spec));
-            add(&spec.places.image, template, release.reached, Source::Release(release, spec));
+            add(&spec.editable_fields.image, template, release.reached, Source::Release(release, spec));
         }
 
         // Whatever a clock says, no other revision came after the last write.

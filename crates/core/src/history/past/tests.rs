@@ -25,10 +25,10 @@ pub fn story(told: &str) -> HistorySample {
     for (deploy, hours) in told.split(", ").zip((0..=100).rev().step_by(5)) {
         let words: Vec<&str> = deploy.split(' ').collect();
         let image = words.iter().find(|word| word.parse::<u8>().is_ok()).map(|tag| pinned(tag)).unwrap_or_default();
-        let before = sample.service.places.clone();
+        let before = sample.service.editable_fields.clone();
         sample.kind = if words[0] == "rollback" { PlanKind::Rollback } else { PlanKind::Pin };
         match words[0] {
-            "tool" => sample.service.places.image.clone_from(&image),
+            "tool" => sample.service.editable_fields.image.clone_from(&image),
             "pin" | "rollback" => sample.change(hours, &image, StepState::Done, None),
             "undone" => sample.change(hours, &image, StepState::RolledBack, None),
             _ => {}

@@ -115,12 +115,13 @@ impl Recorder {
             let mut records = Vec::new();
             for (group, _) in world.groups() {
                 let (mut found, _) = fresh(world, group, now, MINUTE, "");
-                found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.places.image));
+                found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.editable_fields.image));
                 // Watching asks no probe, and without one it is not known that such a service works.
                 found.retain(|deploy| world.services.get(&deploy.service_id).and_then(Probe::of_label).is_none());
                 if !found.is_empty() {
-                    self.images
-                        .extend(found.iter().map(|deploy| (deploy.service_id.clone(), deploy.places.image.clone())));
+                    self.images.extend(
+                        found.iter().map(|deploy| (deploy.service_id.clone(), deploy.editable_fields.image.clone())),
+                    );
                     records.push(record(&ChangeId::default(), group, world, &found));
                 }
             }

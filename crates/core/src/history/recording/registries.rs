@@ -19,7 +19,7 @@ pub struct RegistryOutage {
     /// The time of the first failure.
     pub since: Time,
     /// Set if it may have begun before: the registry never answered this process.
-    pub is_least: bool,
+    pub or_earlier: bool,
     /// The cause of the newest failure.
     pub why: String,
     /// The time of the newest failure that was counted.
@@ -76,9 +76,15 @@ impl RegistryWatch {
             }
             return ended;
         };
-        let is_least = !self.answered.contains(host);
-        let first =
-            RegistryOutage { since: now, is_least, why: String::new(), last: now, is_lasting: false, is_local: false };
+        let or_earlier = !self.answered.contains(host);
+        let first = RegistryOutage {
+            since: now,
+            or_earlier,
+            why: String::new(),
+            last: now,
+            is_lasting: false,
+            is_local: false,
+        };
         let outage = self.unreachable.entry(host.to_owned()).or_insert(first);
         why.clone_into(&mut outage.why);
         // Several look-ups at the same time meet the same failure.
@@ -163,8 +169,8 @@ mod tests {
         ] {
             watch.note(&mut Facts::default(), host, Time(seconds * 1000), down);
             assert_eq!(condition(&watch).as_deref(), expected, "{seconds}");
-            let is_least = watch.unreachable.get(host).map(|outage| outage.is_least);
-            assert_eq!(is_least, down.map(|_| seconds < 90), "{seconds}");
+            let or_earlier = watch.unreachable.get(host).map(|outage| outage.or_earlier);
+            assert_eq!(or_earlier, down.map(|_| seconds < 90), "{seconds}");
         }
     }
 }

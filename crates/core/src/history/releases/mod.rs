@@ -20,7 +20,7 @@ mod sample {
             name: word[..1].to_owned(),
             short_name: word[..1].to_owned(),
             state: Fingerprint::of(&word[..2]),
-            places: crate::sample::places(&format!("r.io/app:{}", &word[1..2])),
+            editable_fields: crate::sample::editable_fields(&format!("r.io/app:{}", &word[1..2])),
             stack_image: None,
             orders: crate::swarm::StartFirst::default(),
             content: SpecContent {

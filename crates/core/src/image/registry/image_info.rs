@@ -229,7 +229,7 @@ impl Package {
     /// Reads the packages from an in-toto statement with an SPDX document.
     pub fn read_all(statement: &[u8]) -> Result<Vec<Self>, serde_json::Error> {
         let read: SpdxStatement = serde_json::from_slice(statement)?;
-        let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };
+        let package = |package: SpdxPackage| Self { name: clean(&package.name), version: clean(&package.version) };
         let mut packages: Vec<Self> = read.predicate.packages.into_iter().map(package).collect();
         packages.sort();
         packages.dedup();

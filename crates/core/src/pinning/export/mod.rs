@@ -91,7 +91,7 @@ pub fn lasting_images<'a>(
 ) -> Vec<(&'a Service, String)> {
     let input = FixInput::in_force(of, doc, world, facts);
     let kept = world.members(of.0).filter(|service| of.1.holds(service)).filter_map(|service| input.kept(service).ok());
-    kept.map(|one| (one.service, one.image.text)).collect()
+    kept.map(|kept| (kept.service, kept.image.text)).collect()
 }
 
 /// Returns the services whose owner is not known to keep what a pin or a rollback gave them, each with that in words.
@@ -202,9 +202,9 @@ impl<'a> FixInput<'a> {
         for (why, names) in grouped_as_met(out) {
             notes.push(format!("left out ({why}): {}", names.join(", ")));
         }
-        let by_tag: Vec<_> = kept.iter().filter(|one| !one.by_manifest && one.image.digest.is_none()).collect();
+        let by_tag: Vec<_> = kept.iter().filter(|kept| !kept.by_manifest && kept.image.digest.is_none()).collect();
         if !by_tag.is_empty() {
-            let names = by_tag.iter().map(|one| clean(&one.service.name)).collect::<Vec<_>>().join(", ");
+            let names = by_tag.iter().map(|kept| clean(&kept.service.name)).collect::<Vec<_>>().join(", ");
             notes.push(format!("tag only, and a tag may move: {names}"));
         }
         let form = FixFormat::of(self.group);
@@ -225,7 +225,9 @@ impl<'a> FixInput<'a> {
         // JSON has no comments.
         let takes_comments = fix.form != FixFormat::PgedgeApi || fix.text.is_empty();
         for service in self.world.members(self.group) {
-            let Some(restored) = self.restored.get(&service.id).filter(|one| !one.parts.is_empty()) else { continue };
+            let Some(restored) = self.restored.get(&service.id).filter(|restored| !restored.parts.is_empty()) else {
+                continue;
+            };
             let name = clean(&if fix.form == FixFormat::StackFile { member_of(service) } else { service.name.clone() });
             let note = format!("{name}: undo in {source}: {}", clean(&restored.parts.join(" · ")));
             if takes_comments {
@@ -241,7 +243,7 @@ impl<'a> FixInput<'a> {
 
     /// Formats the lines of a stack file, with the names that the file uses, or a command for each service.
     fn by_service(&self, form: FixFormat, kept: &[ExportedService<'_>]) -> RenderedFix {
-        let images: BTreeMap<_, _> = kept.iter().map(|one| (&one.service.id, &one.image.text)).collect();
+        let images: BTreeMap<_, _> = kept.iter().map(|kept| (&kept.service.id, &kept.image.text)).collect();
         let (mut lines, mut names) = (Vec::new(), Vec::new());
         for service in self.world.members(self.group).filter(|service| self.scope.holds(service)) {
             let (image, fixes) = (images.get(&service.id), self.hotfixes(service));
@@ -282,7 +284,7 @@ impl<'a> FixInput<'a> {
         let moved = step.filter(|step| step.action.is_active() && step.rewrite().is_none());
         let wished = effective(self.group, self.doc, self.before, service, self.world, self.facts);
         // A rollback keeps the pins in step, so a pin that differs is the later word.
-        let restored = self.restored.get(&service.id).and_then(|one| one.image.as_ref());
+        let restored = self.restored.get(&service.id).and_then(|restored| restored.image.as_ref());
         let restored = restored.filter(|_| wished.origin == ImageOrigin::Runs);
         let moved = moved.and_then(Step::image).map(|image| &image.to.image).or(restored);
         if wished.origin == ImageOrigin::Runs && moved.is_none() {

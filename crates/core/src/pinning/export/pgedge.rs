@@ -73,15 +73,16 @@ struct DatabaseNodeImage<'a> {
 /// Formats the part of the spec; an empty text if it would set nothing.
 pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> RenderedFix {
     let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
-    let found = grouped(kept.iter().filter(|one| is_postgres(one.service)).map(|one| (member_of(one.service), one)));
+    let found =
+        grouped(kept.iter().filter(|kept| is_postgres(kept.service)).map(|kept| (member_of(kept.service), kept)));
     let mut members = Vec::new();
     for (name, of_node) in found {
         let Some(first) = of_node.first() else { continue };
         let image = &first.image.text;
         // An instance that is not part of the fix keeps its current image.
         let is_alike = |service: &Service| {
-            let kept = of_node.iter().find(|one| one.service.id == service.id);
-            kept.map_or(service.image(), |one| one.image.text.as_str()) == image
+            let kept = of_node.iter().find(|kept| kept.service.id == service.id);
+            kept.map_or(service.image(), |kept| kept.image.text.as_str()) == image
         };
         if !instances(source).all(|service| member_of(service) != name || is_alike(service)) {
             let name = clean(&name);
@@ -122,7 +123,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
             spec.nodes.push(DatabaseNode { name: clean(&member.name), postgres_version, orchestrator_opts });
         }
     }
-    for one in kept.iter().filter(|one| !is_postgres(one.service)) {
+    for one in kept.iter().filter(|kept| !is_postgres(kept.service)) {
         let Some(id) = one.service.label(SERVICE_ID).filter(|id| !id.is_empty()) else {
             notes.push(format!("{} left out: it has no label {SERVICE_ID}", clean(&one.service.name)));
             continue;

@@ -54,7 +54,8 @@ impl PlannedGate {
     pub(super) fn describe(&self, step: &Step) -> Option<String> {
         match self {
             Self::Patroni(rule) if rule.switches_over => {
-                let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
+                let name =
+                    rule.cluster.iter().find(|member| member.id == rule.service).map(|member| clean(&member.member));
                 let watch = if step.tries_build() {
                     format!("; watch the new one for {}", span(NEW_PRIMARY))
                 } else {

@@ -225,13 +225,17 @@ fn skipped_gitlab_stop(Comparison { case, service, before }: &Comparison<'_>) ->
 }
 
 fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'a>>) -> Option<FindingWithoutSubject> {
-    let [present, healthy] = [present, healthy].map(|one| one.filter(|one| one.may_hold_data()));
+    let [present, healthy] =
+        [present, healthy].map(|comparison| comparison.filter(|comparison| comparison.may_hold_data()));
     let Comparison { case, service, .. } = healthy.or(present)?;
     if !case.ran_in(service) {
         return of_new_image(healthy?);
     }
     // A newer server that ran and failed afterwards has changed the data all the same.
-    let comparison = present.into_iter().chain(healthy).find(|one| one.crossing().is_some() && one.has_run())?;
+    let comparison = present
+        .into_iter()
+        .chain(healthy)
+        .find(|comparison| comparison.crossing().is_some() && comparison.has_run())?;
     let crossing = comparison.crossing()?;
     let found = if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(true) };
     Some(FindingWithoutSubject { severity: Severity::Warning, ..found })
@@ -332,5 +336,5 @@ pub(crate) fn queries_beyond_tags(case: &ImageCheckInput<'_>, service: &Service)
         let may_wait = case.by != ImageCheckReason::Back || comparison.before.host == case.image.host;
         may_wait && comparison.may_hold_data() && !comparison.is_decided_by_tags()
     };
-    earlier.iter().flatten().filter(|one| is_open(one)).flat_map(Comparison::descriptions).collect()
+    earlier.iter().flatten().filter(|comparison| is_open(comparison)).flat_map(Comparison::descriptions).collect()
 }

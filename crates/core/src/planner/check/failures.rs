@@ -47,7 +47,7 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         |other: &Service| case.world.health(&other.id).is_some_and(|health| health.workload == Workload::Server);
     let failing: Vec<&Service> = case
         .world
-        .failing()
+        .crashing()
         .filter(|other| is_it(other.image()) && is_server(other) && is_to_blame(case.world, other))
         .collect();
     let failed: Vec<&Service> = match case.group.kind {
@@ -194,7 +194,7 @@ mod tests {
         let update =
             UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
         let paused = Service { update: Some(update), mode: ServiceMode::Replicated(2), ..other };
-        let before = Service { places: sample::places("r.io/pg:1"), ..paused.clone() };
+        let before = Service { editable_fields: sample::editable_fields("r.io/pg:1"), ..paused.clone() };
         world.apply(Observation::SomeServices(vec![paused.clone()]), sample::NOW);
         let runs = sample::task("old", &before, "a", TaskState::Running, 900);
         learn(

@@ -83,8 +83,11 @@ impl PinnedImage<'_> {
         }
         let mut found = Vec::new();
         let age = self.effective.problem.as_ref().and_then(|_| {
-            let versions =
-                self.services.iter().filter(|one| is_postgres(one)).find_map(|one| asked(doc, one, world))?;
+            let versions = self
+                .services
+                .iter()
+                .filter(|service| is_postgres(service))
+                .find_map(|service| asked(doc, service, world))?;
             facts.versions().known()?.hint_of_age(&versions.postgres)
         });
         match (&self.effective.origin, &self.effective.problem) {

@@ -208,7 +208,7 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
 /// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
 fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
     let fits = |nodes: &[&Node]| {
-        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.places, node))
+        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.editable_fields, node))
     };
     let wants_tasks = !matches!(service.mode, ServiceMode::Replicated(0));
     wants_tasks && !service.mode.is_job() && fits(&[node]) && !fits(remaining)

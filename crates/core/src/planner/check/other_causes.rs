@@ -88,7 +88,9 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
     let all = revisions(world, service);
     let earlier = offered(&all, &step.to.image);
     let came_later = earlier.is_some_and(|earlier| {
-        all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
+        all.iter().any(|revision| {
+            same(&revision.editable_fields.image, service.image()) && revision.template.parts == earlier.template.parts
+        })
     });
     let hint = match earlier {
         Some(_) => {

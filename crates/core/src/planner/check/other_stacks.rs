@@ -65,8 +65,8 @@ fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
 /// Finds a name that a client uses, and to which both a service of another stack and this one answer from now on.
 fn shared_name(input: &Inputs<'_>, draft: &Draft<'_>, after: &Service, before: Option<&Service>) -> Option<Finding> {
     let world = input.world;
-    let meet = |one: &Service, other: &Service| {
-        one.names.networks.iter().any(|id| other.names.networks.iter().any(|own| own == id))
+    let meet = |service: &Service, other: &Service| {
+        service.names.networks.iter().any(|id| other.names.networks.iter().any(|own| own == id))
     };
     let (mut rivals, mut clients) = (BTreeSet::new(), BTreeSet::new());
     for name in after.names.aliases.iter() {

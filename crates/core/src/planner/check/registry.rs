@@ -96,7 +96,7 @@ const NAMED_NODES: usize = 3;
 /// keep tasks of an image for 32-bit ARM away from other nodes.
 fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<Finding> {
     let Some(first) = case.services.first() else { return Vec::new() };
-    let target = with_image(&first.places, &case.image.text, Some(platforms));
+    let target = with_image(&first.editable_fields, &case.image.text, Some(platforms));
     let made_for = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     let mut blocked = Vec::new();
     let [mut errors, mut infos, mut strays]: [BTreeSet<(String, String)>; 3] = Default::default();
@@ -119,7 +119,7 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
         // present image is meant for that node; a way back must not wait even then.
         let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
             && case.by != ImageCheckReason::Back
-            && misfit.iter().any(|node| admits(&service.places, node));
+            && misfit.iter().any(|node| admits(&service.editable_fields, node));
         if fit.is_empty() || needs_all {
             errors.extend(misfit.iter().map(named));
             blocked.push(service.name.clone());
@@ -242,7 +242,8 @@ mod tests {
         assert_eq!(check(&global, amd64()), missing(Severity::Error));
         // The present image does not run there either.
         let mut service = global.services["web-id"].clone();
-        service.places = with_image(&service.places, "r/web:1", Some(&[Platform::new("linux", "amd64")]));
+        service.editable_fields =
+            with_image(&service.editable_fields, "r/web:1", Some(&[Platform::new("linux", "amd64")]));
         global.apply(Observation::SomeServices(vec![service]), sample::NOW);
         assert_eq!(check(&global, amd64()), missing(Severity::Info));
     }

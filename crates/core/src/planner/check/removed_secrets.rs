@@ -14,7 +14,9 @@ use crate::world::World;
 fn in_doubt(service: &Service) -> impl Iterator<Item = (&SecretReference, FactQuery)> {
     let since = service.update.as_ref().and_then(|update| update.started);
     let references = if service.rollback().is_some() { &service.names.references[..] } else { &[] };
-    references.iter().map(move |one| (one, FactQuery::Secret { kind: one.kind, id: one.id.clone(), since }))
+    references
+        .iter()
+        .map(move |reference| (reference, FactQuery::Secret { kind: reference.kind, id: reference.id.clone(), since }))
 }
 
 /// Returns the queries that must be answered for [`check`].
@@ -34,11 +36,13 @@ pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<F
     let each = |separator: &str, text: fn(&SecretReference) -> String| {
         removed.iter().copied().map(text).collect::<Vec<_>>().join(separator)
     };
-    let names = each(" and ", |one| format!("the {} {}", one.kind.word(), one.name));
+    let names = each(" and ", |reference| format!("the {} {}", reference.kind.word(), reference.name));
     let message = format!("its spec names {names}, which {verb} removed: the engine refuses every update of this spec");
     // One command for all of them, since the engine refuses a spec in which one is left.
-    let remove = each(" ", |one| format!("--{}-rm {}", one.kind.word(), quoted(&one.name)));
-    let add = each(" ", |one| format!("--{}-add {}", one.kind.word(), quoted(&format!("source=NAME{}", one.options))));
+    let remove = each(" ", |reference| format!("--{}-rm {}", reference.kind.word(), quoted(&reference.name)));
+    let add = each(" ", |reference| {
+        format!("--{}-add {}", reference.kind.word(), quoted(&format!("source=NAME{}", reference.options)))
+    });
     let hint = format!(
         "run `docker service update {remove} {}`; if the tasks need {them}, add `{add}` to that command",
         quoted(&service.name)

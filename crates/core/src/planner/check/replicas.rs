@@ -158,9 +158,10 @@ pub(crate) fn place<'a>(
     loads: &mut NodeLoads<'a>,
 ) -> (Vec<String>, Option<FindingWithoutSubject>) {
     let nodes: Vec<&Node> =
-        world.candidates(service).into_iter().filter(|node| admits(&service.places, node)).collect();
-    let fits =
-        |loads: &NodeLoads<'_>, node: &&Node| loads.refusal(node, service, &service.places, OwnTasks::Stay).is_none();
+        world.candidates(service).into_iter().filter(|node| admits(&service.editable_fields, node)).collect();
+    let fits = |loads: &NodeLoads<'_>, node: &&Node| {
+        loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay).is_none()
+    };
     let names = NodeNames::new(world.nodes.values());
     let mut open: Vec<String> =
         nodes.iter().copied().filter(|node| fits(loads, node)).map(|node| names.of(node)).collect();
@@ -175,7 +176,7 @@ pub(crate) fn place<'a>(
         }
         let refusals = nodes
             .iter()
-            .filter_map(|node| Some((*node, loads.refusal(node, service, &service.places, OwnTasks::Stay)?)));
+            .filter_map(|node| Some((*node, loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay)?)));
         let refusals: Vec<_> = refusals.collect();
         let why = if refusals.is_empty() {
             "its constraints and platforms allow no node".to_owned()

@@ -27,7 +27,7 @@ fn changes_all_that_fail(input: &Inputs<'_>, draft: &Draft<'_>, image: &str) -> 
     let is_changed = |service: &Service| {
         draft.proposed(input).any(|proposed| proposed.after.id == service.id && proposed.fate != ServiceFate::Unchanged)
     };
-    input.world.failing().filter(|service| same(service.image(), image)).all(is_changed)
+    input.world.crashing().filter(|service| same(service.image(), image)).all(is_changed)
 }
 
 /// Returns whether a service has never had the proposed spec. A person who rolled the image back may have seen any fault.

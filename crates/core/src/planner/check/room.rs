@@ -138,7 +138,7 @@ mod tests {
 
     fn told(service: &Service, on: &[&str], paused: &[&str], order: ReplacementOrder) -> String {
         let world = world(service, on, paused);
-        let found = check(service, &service.places, order, &world, &world.loads());
+        let found = check(service, &service.editable_fields, order, &world, &world.loads());
         found.map(|found| format!("{}: {}", found.severity, found.message)).unwrap_or_default()
     }
 

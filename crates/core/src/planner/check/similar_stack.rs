@@ -16,7 +16,7 @@ pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> O
     if !world.member_ids(group).is_empty() {
         return None;
     }
-    let names: BTreeSet<&String> = images.iter().map(|one| &one.service).collect();
+    let names: BTreeSet<&String> = images.iter().map(|file| &file.service).collect();
     let alike = world.groups().filter(|(other, ids)| {
         let shared = world.members(other).filter(|it| names.contains(&format!("{}_{}", group.name, member_of(it))));
         other.kind == GroupKind::Stack && 2 * shared.count() > ids.len().min(names.len())

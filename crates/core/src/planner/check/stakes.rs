@@ -216,7 +216,7 @@ fn unguarded_primary(
 /// Warns if so many voters are away at one time that the rest has no majority.
 fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_>]) -> Option<Finding> {
     let (mut running, mut least) = (voters.running, voters.running);
-    for one in all.iter().filter(|one| voters.includes(one.service)) {
+    for one in all.iter().filter(|interruption| voters.includes(interruption.service)) {
         let health = input.world.health(&one.service.id)?;
         let left = running.saturating_sub(one.at_once.min(health.running));
         match one.how {

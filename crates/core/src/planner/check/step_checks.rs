@@ -99,9 +99,9 @@ fn circumstances(
     service: &Service,
     loads: &NodeLoads<'_>,
 ) -> Vec<Finding> {
-    let target = redone(&service.places, &image.edits, &image.to.image);
-    let by_policy =
-        has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
+    let target = redone(&service.editable_fields, &image.edits, &image.to.image);
+    let by_policy = has_start_first(&target)
+        .unwrap_or(service.policy.start_first && target.update == service.editable_fields.update);
     let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
     let restarts = step.effect.restarts > 0;
     let can_choose_order = image.pace.is_some() || input.can_switch_to_stop_first(service);
@@ -132,8 +132,9 @@ fn circumstances(
         found.extend(database_order::check(service, starts_first, input.world));
     }
     // A hotfix has no option for the order.
-    for finding in
-        found.iter_mut().filter(|one| image.rewrite.is_some() && starts_first && one.is(Code::DatabaseStartFirst))
+    for finding in found
+        .iter_mut()
+        .filter(|finding| image.rewrite.is_some() && starts_first && finding.is(Code::DatabaseStartFirst))
     {
         finding.hint =
             format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();

@@ -42,7 +42,7 @@ fn last_copy(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service: &Servi
     // A scaling leaves its tasks running, and another step may bring it back.
     let stays = step.image().map_or(revision.running > 0, |image| match image.revisions() {
         Some([_, result]) => revision.is(&image.to.image, &SpecCopy { outer: None, ..result.clone() }),
-        None => same(&image.to.image, &revision.places.image) && service.previous_template.is_none(),
+        None => same(&image.to.image, &revision.editable_fields.image) && service.previous_template.is_none(),
     });
     (!stays).then(|| Note::OverwritesLastCopy(RollbackTarget::from(&revision).name_beside(service)))
 }

@@ -164,8 +164,8 @@ fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
     for service in input.members() {
         let Some(part) = part_of(service) else { continue };
         let is_unpinned = targets.get(&part).is_some_and(|target| target.pin.is_none());
-        let differs = service.places.platforms.value.is_some()
-            || service.places.force_count() > 0
+        let differs = service.editable_fields.platforms.value.is_some()
+            || service.editable_fields.force_count() > 0
             || (is_unpinned && digest_of(service.image()).is_some());
         if differs && !draft.steps.iter().any(|step| step.is_on(&service.id)) {
             names.insert(member_of(service));
@@ -297,7 +297,7 @@ fn completes(
 fn delegated_step(input: &Inputs<'_>, service: &Service, image: &str, request: &Delegation, direct: &[Step]) -> Step {
     let direct = direct.iter().find(|step| step.is_on(&service.id));
 
-    let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
+    let target = EditableFields { image: image.to_owned(), ..service.editable_fields.clone() };
     let may_keep = service.image() == image;
     let effect = TaskImpact { restarts: 1, may_keep, ..TaskImpact::default() };
     let image = super::image_step(input, service, &target);

@@ -74,9 +74,9 @@ fn accept_returned(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
 }
 
 fn back_to_pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, drift: &Drift) {
-    if let Some(places) = drift.places.clone() {
+    if let Some(editable_fields) = drift.editable_fields.clone() {
         let source = CandidateSource::Pin(drift.key.clone());
-        let target = RollbackTarget { places, source, undoes: None, at: drift.right, revision: None };
+        let target = RollbackTarget { editable_fields, source, undoes: None, at: drift.right, revision: None };
         return roll_back(input, draft, service, &target);
     }
 

@@ -62,7 +62,7 @@ impl EndedHold {
 
     /// Returns whether a rollback of a part of the group means nothing but this hold.
     pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
-        let mut others = world.members(group).filter(|one| scope.holds(one) && one.name != self.service);
-        self.stands && !others.any(|one| *scope != Scope::Group || world.state(&one.id).is_trouble())
+        let mut others = world.members(group).filter(|member| scope.holds(member) && member.name != self.service);
+        self.stands && !others.any(|member| *scope != Scope::Group || world.state(&member.id).is_trouble())
     }
 }

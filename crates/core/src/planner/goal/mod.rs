@@ -74,7 +74,7 @@ fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) ->
     let is_job = input.world.timeline(service).workload == Workload::Job;
     let from = SpecImage::new(service.image());
     ImageStep {
-        edits: edits(&service.places, target),
+        edits: edits(&service.editable_fields, target),
         fared: ImageRecord { ran: past.is_good() && !past.in_sibling, failed: past.has_failed(), is_job },
         ..ImageStep::new(service.id.clone(), from, SpecImage::new(&target.image), service.rest.clone())
     }

@@ -93,7 +93,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         draft.want(input, FactQuery::Engine(image.text.clone()));
     }
     let platforms = known.and_then(|fact| fact.platforms.as_deref());
-    let target = keep_tasks(input, service, with_image(&service.places, &target_text, platforms));
+    let target = keep_tasks(input, service, with_image(&service.editable_fields, &target_text, platforms));
     let ran = ran_here(input.world, service, &target_text);
     let mut is_blocked = check::blocks(&image, fact, ran);
     if is_blocked {

@@ -64,12 +64,12 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
             } else {
                 RedeployedBuild::Newest
             };
-            (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), build)
+            (with_image(&service.editable_fields, &named.pinned(&now.digest), now.platforms.as_deref()), build)
         }
-        Some(_) => (service.places.with_restart(), RedeployedBuild::TagUnmoved),
-        None if by == RedeployImage::Tag => (service.places.clone(), RedeployedBuild::Unknown),
-        None if image.digest.is_none() => (service.places.with_restart(), RedeployedBuild::TagOnly),
-        None => (service.places.with_restart(), RedeployedBuild::SameDigest),
+        Some(_) => (service.editable_fields.with_restart(), RedeployedBuild::TagUnmoved),
+        None if by == RedeployImage::Tag => (service.editable_fields.clone(), RedeployedBuild::Unknown),
+        None if image.digest.is_none() => (service.editable_fields.with_restart(), RedeployedBuild::TagOnly),
+        None => (service.editable_fields.with_restart(), RedeployedBuild::SameDigest),
     };
     let same = keeps_build || target.image == service.image();
     let needs_registry = by == RedeployImage::Tag;

@@ -141,7 +141,7 @@ fn set_replicas<'a>(
             notes.push(Note::ReturnsToReplicas(now));
         }
     }
-    let kind = match super::image_step(input, service, &service.places) {
+    let kind = match super::image_step(input, service, &service.editable_fields) {
         ImageStep { service, rest, from: image, fared, .. } if is_change => {
             StepKind::Scale(ScaleStep { service, edit, rest, image, fared, lands })
         }
@@ -346,7 +346,7 @@ mod tests {
     fn set(world: &mut World, count: u64) {
         let mut service = world.services["web-id"].clone();
         (service.mode, service.replicas) = (ServiceMode::Replicated(count), Some(count.into()));
-        service.previous = Some(service.places.clone());
+        service.previous = Some(service.editable_fields.clone());
         put(world, service);
     }
 
@@ -461,18 +461,18 @@ mod tests {
 
     #[test]
     fn the_way_back_to_an_image_passes_over_numbers_of_replicas() {
-        let mut world = world(|service| service.previous = Some(sample::places("r/web:0")));
+        let mut world = world(|service| service.previous = Some(sample::editable_fields("r/web:0")));
         let service = world.services["web-id"].clone();
         let old = Task { image: "r/web:0".into(), ..sample::task("old", &service, "a", TaskState::Shutdown, 900) };
         let tasks = world.tasks(&"web-id".into()).iter().cloned().chain([Task {
-            places: sample::places("r/web:0").into(),
+            editable_fields: sample::editable_fields("r/web:0").into(),
             desired: TaskState::Shutdown,
             ..old
         }]);
         let tasks = tasks.collect();
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
         let target = |world: &World| match way_back(world, &Facts::default(), &world.services["web-id"]) {
-            TargetSearch::Found(way) => way.places.image,
+            TargetSearch::Found(way) => way.editable_fields.image,
             other => panic!("{other:?}"),
         };
         assert_eq!(target(&world), "r/web:0");
@@ -486,7 +486,7 @@ mod tests {
             );
             let tasks = [Task {
                 image: "r/web:0".into(),
-                places: sample::places("r/web:0").into(),
+                editable_fields: sample::editable_fields("r/web:0").into(),
                 desired: TaskState::Shutdown,
                 ..sample::task("old", &service, "a", TaskState::Shutdown, 900)
             }];

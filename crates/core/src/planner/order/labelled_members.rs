@@ -46,7 +46,7 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
         });
     }
     let mut all = interruptions(input, draft);
-    all.retain(|one| one.stops_member() && draft.steps[one.at].via().is_none());
+    all.retain(|interruption| interruption.stops_member() && draft.steps[interruption.at].via().is_none());
     for one in &all {
         // An update has said so already.
         if one.how != How::Restart {

@@ -46,14 +46,16 @@ pub(crate) fn survey<'a>(
 /// Gives the steps that stop members their rules, and puts them in order.
 pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let all = interruptions(input, draft).into_iter();
-    let stopped = all.filter(|one| one.stops_member() && one.at_once > 0 && draft.steps[one.at].via().is_none());
-    let stopped: Vec<(usize, &Service)> = stopped.map(|one| (one.at, one.service)).collect();
+    let stopped = all.filter(|interruption| {
+        interruption.stops_member() && interruption.at_once > 0 && draft.steps[interruption.at].via().is_none()
+    });
+    let stopped: Vec<(usize, &Service)> = stopped.map(|interruption| (interruption.at, interruption.service)).collect();
     let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
     for (at, service) in &stopped {
         draft.findings.extend(doubt(service).map(|finding| finding.on([draft.steps[*at].name.clone()])));
     }
     for group in groups {
-        let is_stopped = |one: &MemberService| stopped.iter().any(|(_, service)| service.id == one.id);
+        let is_stopped = |member: &MemberService| stopped.iter().any(|(_, service)| service.id == member.id);
         let Some((survey, services)) = survey(input, draft, &group, is_stopped) else { continue };
         for cluster in &survey.clusters {
             let find = |(at, service): &(usize, &Service)| {
@@ -61,11 +63,13 @@ pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             };
             let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
             if cluster.is_citus {
-                let names = members.iter().map(|one| (one.member.title.clone(), draft.steps[one.at].name.clone()));
+                let names =
+                    members.iter().map(|taken| (taken.member.title.clone(), draft.steps[taken.at].name.clone()));
                 draft.findings.extend(names.map(|(member, step)| citus(member).on([step])).collect::<Vec<_>>());
                 continue;
             }
-            let services: Vec<_> = services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
+            let services: Vec<_> =
+                services.iter().filter(|member| cluster.member(&member.id).is_some()).cloned().collect();
             guard_cluster(input, draft, survey, cluster, &services, members);
         }
     }
@@ -86,23 +90,25 @@ fn guard_cluster(
     services: &[MemberService],
     mut members: Vec<Stopped<'_>>,
 ) {
-    let is_down = services
-        .iter()
-        .all(|one| input.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
+    let is_down = services.iter().all(|member| {
+        input.world.health(&member.id).is_some_and(|health| health.running == 0 || health.state.is_loop())
+    });
     let silence = if cluster.has_answered || is_down { None } else { survey.silence.as_ref() };
     let is_drain = stops_for_good(input);
-    let is_stopped = |one: &MemberService| {
-        one.is_certain && input.world.services.get(&one.id).is_some_and(|one| one.mode == ServiceMode::Replicated(0))
+    let is_stopped = |member: &MemberService| {
+        member.is_certain
+            && input.world.services.get(&member.id).is_some_and(|service| service.mode == ServiceMode::Replicated(0))
     };
     let at_zero = members_at_any_scale(input.members()).into_iter().filter(is_stopped).count();
-    members.sort_by_key(|one| place(input.kind, PlannedRole::of(cluster, one.member)));
+    members.sort_by_key(|taken| place(input.kind, PlannedRole::of(cluster, taken.member)));
     for (nth, one) in members.iter().enumerate() {
         let role = PlannedRole::of(cluster, one.member);
         // A member without replicas is none any more.
         let is_gone = |id: Option<&ServiceId>| {
             input.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
         };
-        let services: Vec<MemberService> = services.iter().filter(|one| !is_gone(Some(&one.id))).cloned().collect();
+        let services: Vec<MemberService> =
+            services.iter().filter(|member| !is_gone(Some(&member.id))).cloned().collect();
         let mut cluster = cluster.clone();
         cluster.members.retain(|member| !is_gone(member.service.as_ref()));
         let stopped = if input.kind == PlanKind::Scale { at_zero + nth } else { 0 };
@@ -110,7 +116,7 @@ fn guard_cluster(
         let mut rule = MemberRule {
             service: one.service.clone(),
             role,
-            cluster: services.iter().map(|one| MemberService { is_certain: true, ..one.clone() }).collect(),
+            cluster: services.iter().map(|member| MemberService { is_certain: true, ..member.clone() }).collect(),
             switches_over: role == PlannedRole::Primary && services.len() > 1 && silence.is_none(),
             was_reached: cluster.has_answered,
             is_blind: silence.is_some(),
@@ -128,9 +134,9 @@ fn guard_cluster(
         rule.allows_no_dcs = input.allows(Code::DcsDown);
         super::add_member_gate(&mut draft.steps[one.at], [PlannedGate::Patroni(rule)]);
     }
-    let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
+    let has_primary = members.iter().any(|taken| PlannedRole::of(cluster, taken.member) >= PlannedRole::Unknown);
     if !members.is_empty() && (!is_drain || has_primary) {
-        let names: Vec<&str> = members.iter().map(|one| one.member.title.as_str()).collect();
+        let names: Vec<&str> = members.iter().map(|taken| taken.member.title.as_str()).collect();
         let is_all = members.len() == services.len();
         draft.findings.push(rule_in_words(input, draft, survey, silence, join_names(&names, NAMED), is_all));
     }

@@ -35,15 +35,16 @@ pub(crate) fn start_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
     let world = input.world;
     let candidates = members_at_any_scale(input.members());
-    let starts = interruptions(input, draft).into_iter().filter(|one| one.how == How::Start);
-    let mut started: BTreeSet<ServiceId> = starts.map(|one| one.service.id.clone()).collect();
-    started.retain(|id| candidates.len() > 1 && candidates.iter().any(|one| one.id == *id));
+    let starts = interruptions(input, draft).into_iter().filter(|interruption| interruption.how == How::Start);
+    let mut started: BTreeSet<ServiceId> = starts.map(|interruption| interruption.service.id.clone()).collect();
+    started.retain(|id| candidates.len() > 1 && candidates.iter().any(|member| member.id == *id));
     let taken = if started.is_empty() { Vec::new() } else { taken_steps(input, draft) };
     while let Some(id) = started.pop_first() {
         let cluster = cluster_of(&id, &candidates, &taken);
-        started.retain(|id| cluster.iter().all(|one| one.id != *id));
-        let runs =
-            |one: &&MemberService| world.services.get(&one.id).is_some_and(|one| Exposure::of(world, one).runs());
+        started.retain(|id| cluster.iter().all(|member| member.id != *id));
+        let runs = |member: &&MemberService| {
+            world.services.get(&member.id).is_some_and(|service| Exposure::of(world, service).runs())
+        };
         if cluster.len() > 1 && !cluster.iter().any(runs) {
             start_cluster(draft, &cluster, last_leader(input, &cluster, &taken));
         }
@@ -69,12 +70,12 @@ fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> 
 
 /// Returns the member that was stopped as the last one of its cluster, if nothing has started since.
 fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_>]) -> Option<LastLeader> {
-    let is_member = |one: &&Taken<'_>| cluster.iter().any(|member| one.step.is_on(&member.id));
-    let stop = taken.iter().filter(is_member).find(|one| one.is_done && one.step.replicas().is_some())?;
+    let is_member = |taken: &&Taken<'_>| cluster.iter().any(|member| taken.step.is_on(&member.id));
+    let stop = taken.iter().filter(is_member).find(|taken| taken.is_done && taken.step.replicas().is_some())?;
     let rule = stop.step.members().next().filter(|rule| rule.cluster.len() == 1)?;
     // The versions of services and of the journal's configs come from one sequence.
     let is_touched = |member: &&MemberService| {
-        let last = taken.iter().find(|one| one.step.is_on(&member.id)).unwrap_or(stop);
+        let last = taken.iter().find(|taken| taken.step.is_on(&member.id)).unwrap_or(stop);
         input.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.slot.index)
     };
     let doubt = match rule.role {
@@ -91,9 +92,9 @@ fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_
 
 fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option<LastLeader>) {
     let is_started = |step: &Step, id: &ServiceId| step.action.is_active() && step.is_on(id);
-    let has_step = |one: &&MemberService| draft.steps.iter().any(|step| is_started(step, &one.id));
+    let has_step = |member: &&MemberService| draft.steps.iter().any(|step| is_started(step, &member.id));
     let started: Vec<&MemberService> = cluster.iter().copied().filter(has_step).collect();
-    let last = last.and_then(|last| Some((*cluster.iter().find(|one| one.id == last.service)?, last.doubt)));
+    let last = last.and_then(|last| Some((*cluster.iter().find(|member| member.id == last.service)?, last.doubt)));
     let harm = "the first member that starts is promoted, and the rows that it lacks are lost";
     let find_out = "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
     let warning = match last {
@@ -104,23 +105,26 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
         }
         Some((leader, doubt)) => {
             let leader = MemberService { is_certain: true, ..leader.clone() };
-            for step in draft.steps.iter_mut().filter(|step| started.iter().any(|one| is_started(step, &one.id))) {
+            for step in draft.steps.iter_mut().filter(|step| started.iter().any(|member| is_started(step, &member.id)))
+            {
                 if step.is_on(&leader.id) {
                     step.note(Note::LedLast);
                 } else {
                     step.add_gates([PlannedGate::Leader { leader: leader.clone() }]);
                 }
             }
-            draft.sort_among(|step| started.iter().any(|one| step.is_on(&one.id)).then(|| !step.is_on(&leader.id)));
+            draft.sort_among(|step| {
+                started.iter().any(|member| step.is_on(&member.id)).then(|| !step.is_on(&leader.id))
+            });
             doubt.map(|doubt| {
                 (format!("{} likely led last, but {doubt}; {harm}", clean(&leader.member)), find_out.to_owned())
             })
         }
     };
     if let Some((message, hint)) = warning {
-        let names: Vec<&str> = started.iter().map(|one| one.member.as_str()).collect();
+        let names: Vec<&str> = started.iter().map(|member| member.member.as_str()).collect();
         let finding = Finding::new(Severity::Warning, Code::StaleStart, join_names(&names, NAMED), message);
-        draft.findings.push(finding.hint(hint).on(started.iter().map(|one| one.name.clone())));
+        draft.findings.push(finding.hint(hint).on(started.iter().map(|member| member.name.clone())));
     }
 }
 
@@ -141,14 +145,14 @@ fn order_around_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 fn cluster_of<'m>(id: &ServiceId, candidates: &'m [MemberService], taken: &[Taken<'_>]) -> Vec<&'m MemberService> {
     // Each named service, with one member that stands for its cluster.
     let mut named: BTreeMap<&ServiceId, &ServiceId> = BTreeMap::new();
-    for rule in taken.iter().rev().flat_map(|one| one.step.members()) {
-        let first = rule.cluster.iter().find_map(|one| named.get(&one.id).copied()).unwrap_or(&rule.service);
-        named.extend(rule.cluster.iter().map(|one| (&one.id, first)));
+    for rule in taken.iter().rev().flat_map(|taken| taken.step.members()) {
+        let first = rule.cluster.iter().find_map(|member| named.get(&member.id).copied()).unwrap_or(&rule.service);
+        named.extend(rule.cluster.iter().map(|member| (&member.id, first)));
     }
-    let is_with_it = |one: &&MemberService| match (named.get(&one.id), named.get(id)) {
+    let is_with_it = |member: &&MemberService| match (named.get(&member.id), named.get(id)) {
         (Some(of_one), Some(own)) => of_one == own,
-        (of_one, _) => of_one.is_some() || one.is_certain,
+        (of_one, _) => of_one.is_some() || member.is_certain,
     };
     let cluster: Vec<&MemberService> = candidates.iter().filter(is_with_it).collect();
-    if cluster.iter().any(|one| one.id == *id) { cluster } else { Vec::new() }
+    if cluster.iter().any(|member| member.id == *id) { cluster } else { Vec::new() }
 }

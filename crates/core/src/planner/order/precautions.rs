@@ -94,7 +94,7 @@ pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result
     if chosen.is_none() && !is_served(target) && !target.split('@').next().is_some_and(is_served) {
         return Err("you cannot pull it from any registry, and the service's credentials cannot be read");
     }
-    let places = crate::history::redone(&service.places, &image.edits, target);
+    let editable_fields = crate::history::redone(&service.editable_fields, &image.edits, target);
     let runs_it = |node: &NodeId| {
         let mut tasks = input.world.tasks(&service.id).iter();
         image.to.digest.is_some()
@@ -103,7 +103,7 @@ pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result
             })
     };
     let nodes = candidates(service, input.world.nodes.values()).into_iter();
-    let nodes = nodes.filter(|node| node.takes_tasks() && admits(&places, node) && !runs_it(&node.id));
+    let nodes = nodes.filter(|node| node.takes_tasks() && admits(&editable_fields, node) && !runs_it(&node.id));
     Ok(Some(Pull { nodes: nodes.map(|node| node.id.clone()).collect(), is_required: chosen.is_some() }))
 }
 

@@ -184,7 +184,7 @@ fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &
     let joined = |texts: &BTreeSet<&str>| texts.iter().copied().collect::<Vec<_>>().join(", ");
     if !with.is_empty() {
         let found = format!("{name} {}", joined(&versions)).trim_end().to_owned();
-        let is_everywhere = list.0.iter().all(|one| with.contains(one.platform.as_str()));
+        let is_everywhere = list.0.iter().all(|packages| with.contains(packages.platform.as_str()));
         return Ok(ImageMatch::Yes(if is_everywhere { found } else { format!("{found} on {}", joined(&with)) }));
     }
     let reason = "it has no list of its packages (SBOM)";

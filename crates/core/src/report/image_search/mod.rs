@@ -28,7 +28,7 @@ pub struct ImageUse {
     /// The time since which the service has the image; for an earlier image, the time at which it last had it.
     pub since: Option<Time>,
     /// Set if the service may have the image for longer than that.
-    pub is_least: bool,
+    pub or_earlier: bool,
     /// The operator or client that brought it; empty if that is not known.
     pub by: String,
     /// The id of the change that brought it.
@@ -164,7 +164,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     state: if is_up { ImageUseState::Running } else { ImageUseState::NotRunning },
                     nodes: if is_up { world.hosts(service) } else { Vec::new() },
                     since: arrival.change.and_then(|change| change.began()).or(Some(arrival.at)),
-                    is_least: arrival.or_earlier,
+                    or_earlier: arrival.or_earlier,
                     by,
                     change_name: slot.map(ChangeSlot::name),
                     change: slot.map(|slot| slot.change.clone()),
@@ -173,8 +173,8 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                 });
             }
             result.similar.extend(similar_repository(subject, service.image()));
-            for earlier in known(world, service, now).iter().filter(|one| !one.is_now) {
-                let image = &earlier.places.image;
+            for earlier in known(world, service, now).iter().filter(|candidate| !candidate.is_now) {
+                let image = &earlier.editable_fields.image;
                 let Some(detail) = decide(image, true, &mut result) else { continue };
                 result.found.push(ImageUse {
                     group: group.clone(),
@@ -183,7 +183,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     state: ImageUseState::Earlier,
                     nodes: earlier.nodes.clone(),
                     since: earlier.last,
-                    is_least: false,
+                    or_earlier: false,
                     by: String::new(),
                     change: earlier.source.change().cloned(),
                     change_name: None,
@@ -297,7 +297,7 @@ mod tests {
         FactSource, FactUpdate, ImageInfo, LookupError, Package, PackageList, PlatformPackages, ResolvedImage,
     };
     use crate::reference::Digest;
-    use crate::sample::{NOW, node, places, service, task};
+    use crate::sample::{NOW, editable_fields, node, service, task};
     use crate::swarm::TaskState;
     use crate::world::Observation;
 
@@ -492,7 +492,7 @@ mod tests {
         let mut facts = Facts::default();
         resolve(&mut facts, "r/a:1", 2, &[]);
         let mut updated = service("b", &new);
-        updated.previous = Some(places(&old));
+        updated.previous = Some(editable_fields(&old));
         let started = updated.updated;
         let state = crate::swarm::UpdateState::Completed;
         updated.update =
@@ -528,7 +528,7 @@ mod tests {
         );
         let now = &found.found[0];
         assert_eq!(
-            (now.since, now.is_least, now.nodes.clone()),
+            (now.since, now.or_earlier, now.nodes.clone()),
             (Some(Time(NOW.0 - 3_600_000)), false, vec!["n1".to_owned()])
         );
         let similar = search(&SearchSubject::image("a").unwrap(), &world, &facts, NOW).similar;

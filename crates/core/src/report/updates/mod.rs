@@ -162,7 +162,7 @@ fn misfit(subject: Subject<'_>, platforms: Option<&[Platform]>) -> Option<&'stat
     let nodes = subject.world.candidates(service);
     let fits = |node: &&Node| platforms.contains(&node.platform);
     let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
-    let loses_node = needs_all && nodes.iter().any(|node| admits(&service.places, node) && !fits(node));
+    let loses_node = needs_all && nodes.iter().any(|node| admits(&service.editable_fields, node) && !fits(node));
     (loses_node || !(nodes.is_empty() || nodes.iter().any(fits)))
         .then_some("is not built for the platform of its nodes")
 }

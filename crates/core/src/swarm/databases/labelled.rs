@@ -72,11 +72,11 @@ pub enum Clearance {
 
 impl LabelledMember {
     pub fn others(&self) -> impl Iterator<Item = &NamedMember> {
-        self.cluster.iter().filter(|one| one.id != self.service)
+        self.cluster.iter().filter(|member| member.id != self.service)
     }
 
     pub fn name(&self, service: &ServiceId) -> String {
-        self.cluster.iter().find(|one| one.id == *service).map(|one| clean(&one.member)).unwrap_or_default()
+        self.cluster.iter().find(|member| member.id == *service).map(|member| clean(&member.member)).unwrap_or_default()
     }
 
     /// Describes the answer of a member.

@@ -46,7 +46,7 @@ impl<T> ReorderBuffer<T> {
 
     /// Removes the lines that waited long enough, each with whether an output already has a later line.
     pub fn release(&mut self, now: Time) -> Vec<(T, bool)> {
-        let due = self.waiting.iter().rposition(|one| now.since(one.arrived) >= WINDOW).map_or(0, |at| at + 1);
+        let due = self.waiting.iter().rposition(|line| now.since(line.arrived) >= WINDOW).map_or(0, |at| at + 1);
         self.take(due)
     }
 
@@ -55,10 +55,10 @@ impl<T> ReorderBuffer<T> {
     }
 
     fn take(&mut self, count: usize) -> Vec<(T, bool)> {
-        let late = |one: WaitingLine<T>| {
-            let is_late = one.at.zip(self.newest).is_some_and(|(at, newest)| at < newest);
-            self.newest = self.newest.max(one.at);
-            (one.line, is_late)
+        let late = |line: WaitingLine<T>| {
+            let is_late = line.at.zip(self.newest).is_some_and(|(at, newest)| at < newest);
+            self.newest = self.newest.max(line.at);
+            (line.line, is_late)
         };
         self.waiting.drain(..count).map(late).collect()
     }

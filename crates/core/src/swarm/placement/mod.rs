@@ -33,26 +33,26 @@ pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<NodeId, Node
 }
 
 /// Returns the platforms in a spec, `os/architecture` each; empty if it admits every node.
-pub(crate) fn admitted_platforms(places: &EditableFields) -> Vec<String> {
+pub(crate) fn admitted_platforms(editable_fields: &EditableFields) -> Vec<String> {
     let word = |platform: &Value, key: &str| {
         let text = platform.get(key).and_then(Value::as_str).unwrap_or_default();
         if text.is_empty() { "any".to_owned() } else { text.to_owned() }
     };
-    let listed = listed_platforms(places).unwrap_or_default().iter();
+    let listed = listed_platforms(editable_fields).unwrap_or_default().iter();
     listed.map(|platform| format!("{}/{}", word(platform, "OS"), word(platform, "Architecture"))).collect()
 }
 
-fn listed_platforms(places: &EditableFields) -> Option<&[Value]> {
-    match &places.platforms.value {
-        Some(Value::Array(listed)) if places.platforms.path == PLATFORMS && !listed.is_empty() => Some(listed),
+fn listed_platforms(editable_fields: &EditableFields) -> Option<&[Value]> {
+    match &editable_fields.platforms.value {
+        Some(Value::Array(listed)) if editable_fields.platforms.path == PLATFORMS && !listed.is_empty() => Some(listed),
         _ => None,
     }
 }
 
 /// Returns whether the platforms in a spec admit a node. The scheduler knows two pairs of equal architectures, and
 /// compares everything else as text, with case. An empty member fits every node.
-pub(crate) fn admits(places: &EditableFields, node: &Node) -> bool {
-    let Some(listed) = listed_platforms(places) else { return true };
+pub(crate) fn admits(editable_fields: &EditableFields, node: &Node) -> bool {
+    let Some(listed) = listed_platforms(editable_fields) else { return true };
     let member = |platform: &Value, key: &str| platform.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     listed.iter().any(|platform| {
         let (os, architecture) = (member(platform, "OS"), member(platform, "Architecture"));
@@ -191,8 +191,14 @@ impl<'a> NodeLoads<'a> {
 
     /// Returns the first reason of the scheduler to refuse a node for a task of a service whose editable fields are
     /// `places`; `None` if the task fits.
-    pub fn refusal(&self, node: &Node, service: &Service, places: &EditableFields, own: OwnTasks) -> Option<Refusal> {
-        self.refusals(node, service, places, own).next()
+    pub fn refusal(
+        &self,
+        node: &Node,
+        service: &Service,
+        editable_fields: &EditableFields,
+        own: OwnTasks,
+    ) -> Option<Refusal> {
+        self.refusals(node, service, editable_fields, own).next()
     }
 
     /// Iterates over all reasons to refuse a node for a task, in the order of the scheduler's filters. The engine counts
@@ -201,7 +207,7 @@ impl<'a> NodeLoads<'a> {
         &self,
         node: &Node,
         service: &Service,
-        places: &EditableFields,
+        editable_fields: &EditableFields,
         own: OwnTasks,
     ) -> impl Iterator<Item = Refusal> {
         let needs = &service.needs;
@@ -210,7 +216,7 @@ impl<'a> NodeLoads<'a> {
         let resources = (!short.is_empty()).then_some(Refusal::Resources(short));
         let plugins = needs.plugins.iter().filter(|plugin| lacks(node, plugin)).cloned().map(Refusal::Plugin);
         let constraints = service.constraints.iter().filter(|constraint| !constraint::holds(node, constraint));
-        let platform = (!admits(places, node)).then_some(Refusal::Platform);
+        let platform = (!admits(editable_fields, node)).then_some(Refusal::Platform);
         let by_others = move |by: &ServiceId| own == OwnTasks::Stay || by != &service.id;
         let ports = needs.ports.iter().filter(move |port| self.publishers(node, port).any(by_others));
         let is_full = needs.max_per_node > 0 && self.present(node, service, own) >= needs.max_per_node;
@@ -225,8 +231,8 @@ impl<'a> NodeLoads<'a> {
     }
 
     /// Returns how many tasks of a service fit on a node without its present ones.
-    pub(crate) fn room(&self, node: &Node, service: &Service, places: &EditableFields) -> u64 {
-        if self.refusal(node, service, places, OwnTasks::Leave).is_some() {
+    pub(crate) fn room(&self, node: &Node, service: &Service, editable_fields: &EditableFields) -> u64 {
+        if self.refusal(node, service, editable_fields, OwnTasks::Leave).is_some() {
             return 0;
         }
         let (by_resources, _) = self.resources_for(node, service, OwnTasks::Leave);
@@ -310,7 +316,7 @@ impl NodeLoads<'_> {
         }
         // Each node is kept closed by the cheapest scarcity, and each demand can be spent once.
         let cheapest = |at: usize| {
-            let shares = scarce.iter().map(|one| one.blocks[at].saturating_mul(WHOLE) / one.demand);
+            let shares = scarce.iter().map(|resource| resource.blocks[at].saturating_mul(WHOLE) / resource.demand);
             shares.min().unwrap_or(u128::MAX)
         };
         let spent = (0..nodes.len()).map(cheapest).fold(0, u128::saturating_add);
@@ -346,7 +352,7 @@ impl NodeLoads<'_> {
             let demand = others.iter().filter(|other| other.id == service.id).count() as u128;
             scarce.push(Scarcity { demand, blocks: nodes.iter().map(free).collect() });
         }
-        scarce.retain(|one| one.demand > 0);
+        scarce.retain(|resource| resource.demand > 0);
         scarce
     }
 }
@@ -396,7 +402,7 @@ mod tests {
 
     fn platforms(value: Value) -> EditableFields {
         let field = SpecField { path: PLATFORMS.to_owned(), value: Some(value), alone: false };
-        EditableFields { platforms: field, ..sample::places("r/db:1") }
+        EditableFields { platforms: field, ..sample::editable_fields("r/db:1") }
     }
 
     #[test]
@@ -413,8 +419,11 @@ mod tests {
         let arm = platforms(serde_json::json!([{"Architecture": "arm64", "OS": "linux"}]));
         let tasks = [task];
         let loads = NodeLoads::new([(&other, &tasks[..])].into_iter());
-        let refusal = |node: &Node, service: &Service, places| {
-            loads.refusal(node, service, places, OwnTasks::Stay).map(|refusal| refusal.to_string()).unwrap_or_default()
+        let refusal = |node: &Node, service: &Service, editable_fields| {
+            loads
+                .refusal(node, service, editable_fields, OwnTasks::Stay)
+                .map(|refusal| refusal.to_string())
+                .unwrap_or_default()
         };
         assert_eq!(refusal(&node, &service, &arm), "accepts no new tasks");
         node.availability = Availability::Active;
@@ -425,7 +434,7 @@ mod tests {
         assert_eq!(refusal(&node, &service, &arm), "does not satisfy node.labels.disk==ssd");
         node.labels.insert("disk".into(), "ssd".into());
         assert_eq!(refusal(&node, &service, &arm), "another platform");
-        let any = sample::places("r/db:1");
+        let any = sample::editable_fields("r/db:1");
         assert_eq!(refusal(&node, &service, &any), "port 5432/tcp in use");
         service.needs.ports[0].protocol = "udp".into();
         assert_eq!(refusal(&node, &service, &any), "");
@@ -434,24 +443,27 @@ mod tests {
     #[test]
     fn a_service_frees_its_own_place_only_if_its_task_leaves() {
         let service = demanding();
-        let places = &service.places;
+        let editable_fields = &service.editable_fields;
         let mut task = sample::task("t1", &service, "a", TaskState::Running, 60);
         task.reserved = Some(std::sync::Arc::new(service.needs.reserved.clone()));
         let tasks = [task.clone()];
         let loads = NodeLoads::new([(&service, &tasks[..])].into_iter());
         let short = Refusal::Resources(vec![Shortage { kind: ResourceKind::Memory, by: 1 << 30 }]);
-        assert_eq!(loads.refusal(&node("a"), &service, places, OwnTasks::Stay), Some(short));
-        assert_eq!(loads.refusal(&node("a"), &service, places, OwnTasks::Leave), None);
-        assert_eq!((loads.room(&node("a"), &service, places), loads.room(&node("b"), &service, places)), (1, 1));
+        assert_eq!(loads.refusal(&node("a"), &service, editable_fields, OwnTasks::Stay), Some(short));
+        assert_eq!(loads.refusal(&node("a"), &service, editable_fields, OwnTasks::Leave), None);
+        assert_eq!(
+            (loads.room(&node("a"), &service, editable_fields), loads.room(&node("b"), &service, editable_fields)),
+            (1, 1)
+        );
         let mut spread = sample::service("db", "r/db:1");
         spread.needs.max_per_node = 1;
-        assert_eq!(loads.refusal(&node("a"), &spread, places, OwnTasks::Stay), Some(Refusal::MaxPerNode(1)));
+        assert_eq!(loads.refusal(&node("a"), &spread, editable_fields, OwnTasks::Stay), Some(Refusal::MaxPerNode(1)));
         // A task that is stopping frees its place too, and one that waits for room has none yet.
         let stopping = Task { desired: TaskState::Shutdown, ..task.clone() };
         for task in [stopping, Task { state: TaskState::Pending, ..task }] {
             let tasks = [task];
             let loads = NodeLoads::new([(&service, &tasks[..])].into_iter());
-            assert_eq!(loads.refusal(&node("a"), &service, places, OwnTasks::Stay), None);
+            assert_eq!(loads.refusal(&node("a"), &service, editable_fields, OwnTasks::Stay), None);
         }
     }
 
@@ -471,8 +483,9 @@ mod tests {
         ] {
             let mut node = node("a");
             node.offer.architecture = reported.to_owned();
-            let places = platforms(serde_json::json!([{"Architecture": architecture, "OS": os, "Variant": "v9"}]));
-            assert_eq!(admits(&places, &node), fits, "{os}/{architecture} on {reported}");
+            let editable_fields =
+                platforms(serde_json::json!([{"Architecture": architecture, "OS": os, "Variant": "v9"}]));
+            assert_eq!(admits(&editable_fields, &node), fits, "{os}/{architecture} on {reported}");
         }
         assert!(admits(&platforms(serde_json::json!([])), &node("a")));
         let two =

@@ -40,7 +40,7 @@ impl Timeline<'_> {
             waits: view.waits(state),
             changed: replaced.map(|previous| ReplacedImage { from: previous.image.clone(), at: service.last_update() }),
             since: since.map(|since| since.at),
-            since_is_least: since.is_some_and(|since| since.is_least),
+            since_or_earlier: since.is_some_and(|since| since.or_earlier),
             restarted,
             crashes: if is_loud || restarted.is_some() { CrashSeries::of(self).map(Box::new) } else { None },
             engine_rolled_back: service.is_rolled_back_by_engine(),
@@ -332,7 +332,7 @@ impl<'t> Assessment<'t> {
                 // A service is not well before its rollout is complete.
                 let is_over =
                     |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
-                let rollout = service.update.as_ref().filter(|update| onset.is_least && !is_over(&update.state));
+                let rollout = service.update.as_ref().filter(|update| onset.or_earlier && !is_over(&update.state));
                 let Some(started) = rollout.and_then(|update| update.started) else { return Some(onset) };
                 Some(started)
             }
@@ -341,7 +341,7 @@ impl<'t> Assessment<'t> {
                 running.or_else(|| tasks.iter().filter_map(|task| task.since).max()).or(service.updated)
             }
         };
-        Some(Onset { at: at?, is_least: false })
+        Some(Onset { at: at?, or_earlier: false })
     }
 }
 

@@ -65,7 +65,7 @@ pub struct Health {
     /// The beginning of the state as far as the tasks show it; of a healthy service that of its newest running task.
     pub since: Option<Time>,
     /// Set if the state may have begun before: the engine forgets tasks, five a slot.
-    pub since_is_least: bool,
+    pub since_or_earlier: bool,
     /// The time of the newest failure of a task with the current image, if it is recent and all tasks run again.
     pub restarted: Option<Time>,
     /// The newest crashes; only while the state needs attention, during a rollout, or if they are recent.
@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn a_rollback_that_a_client_requested_is_not_the_engines() {
         let update = |state| UpdateStatus { state, message: String::new(), started: None, completed: None };
-        for (previous, by_engine) in [(None, true), (Some(sample::places("reg/web:2")), false)] {
+        for (previous, by_engine) in [(None, true), (Some(sample::editable_fields("reg/web:2")), false)] {
             let update = Some(update(UpdateState::RollbackCompleted));
             let service = Service { previous, update, ..sample::service("web", "reg/web:1") };
             assert_eq!(sample::health(&service, &[], &BTreeMap::new()).engine_rolled_back, by_engine);
@@ -319,7 +319,7 @@ mod tests {
             vec![one("1", 100), one("2", 60), one("3", 20), starts.clone()]
         };
         let redeployed = |mut task: Task| {
-            Arc::make_mut(&mut task.places).force.value = Some(7.into());
+            Arc::make_mut(&mut task.editable_fields).force.value = Some(7.into());
             task
         };
         for (tasks, state, error) in [
@@ -483,7 +483,7 @@ mod tests {
             let started = Some(Time(sample::NOW.0 - 700_000));
             let update = Some(UpdateStatus { state, message: String::new(), started, completed: None });
             let health = sample::health(&Service { update, ..service.clone() }, &crashes, &BTreeMap::new());
-            assert_eq!((sample::NOW.since(health.since.unwrap()).as_secs(), health.since_is_least), since);
+            assert_eq!((sample::NOW.since(health.since.unwrap()).as_secs(), health.since_or_earlier), since);
         }
     }
 

@@ -102,7 +102,7 @@ impl From<&ImageUse> for FoundImage {
             state: one.state.label().to_owned(),
             nodes: one.nodes.clone(),
             since: one.since,
-            is_least: one.is_least,
+            is_least: one.or_earlier,
             by: stated(&one.by),
             change: one.change.clone(),
             newer_build: one.newer.label().to_owned(),

@@ -49,7 +49,7 @@ impl ReleasesOutput {
     pub fn add(&mut self, group: &GroupKey, releases: &GroupReleases) {
         let service = |service: &ReleasedService| ReleaseEntryService {
             name: service.spec.name.clone(),
-            image: service.spec.places.image.clone(),
+            image: service.spec.editable_fields.image.clone(),
             workload: service.workload,
             standing: service.standing,
             crashed_later: service.crashed_later,

@@ -16,7 +16,7 @@ pub(crate) enum Ballot {
 impl Ballot {
     pub(crate) fn of(service: &Service) -> Option<Self> {
         let command = &service.names.command;
-        let is_etcd = || Database::of(service).is_some_and(|one| one.is("etcd") && one.serves_data());
+        let is_etcd = || Database::of(service).is_some_and(|database| database.is("etcd") && database.serves_data());
         match &command.clustering {
             _ if service.mode.is_job() => None,
             Some(Clustering::Sentinel) => Some(Self::Sentinel),
@@ -44,7 +44,7 @@ impl<'a> Voters<'a> {
         let services = cluster_members(service, world.services.values().filter(votes));
         let healths = || services.iter().filter_map(|service| world.health(&service.id));
         let (members, running) =
-            (healths().map(|one| one.desired.max(1)).sum(), healths().map(|one| one.running).sum());
+            (healths().map(|health| health.desired.max(1)).sum(), healths().map(|health| health.running).sum());
         Some(Self { ballot, services, members, running })
     }
 
@@ -53,6 +53,6 @@ impl<'a> Voters<'a> {
     }
 
     pub(crate) fn includes(&self, service: &Service) -> bool {
-        self.services.iter().any(|one| one.id == service.id)
+        self.services.iter().any(|member| member.id == service.id)
     }
 }

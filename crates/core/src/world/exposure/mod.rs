@@ -132,7 +132,7 @@ impl<'a> Exposure<'a> {
         if !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return BTreeSet::new();
         }
-        let takes_it = |node: &&Node| node.takes_tasks() && admits(&self.service.places, node);
+        let takes_it = |node: &&Node| node.takes_tasks() && admits(&self.service.editable_fields, node);
         self.world.candidates(self.service).into_iter().filter(takes_it).map(|node| node.hostname.as_str()).collect()
     }
 

@@ -135,7 +135,7 @@ pub(in crate::docker) struct TaskDecoder<'a> {
 #[derive(Clone)]
 struct TaskTemplate {
     image: ArcStr,
-    places: Arc<EditableFields>,
+    editable_fields: Arc<EditableFields>,
     reserved: Option<Arc<Resources>>,
     restart_limit: Option<Arc<RestartLimit>>,
     rest: Option<Arc<UntouchedHash>>,
@@ -150,7 +150,7 @@ impl TaskTemplate {
         let image = spec.container_spec.and_then(|container| container.image).unwrap_or_default();
         Self {
             image: image.as_str().into(),
-            places: Arc::new(spec_fields::places_of(image, spec.placement, spec.force_update)),
+            editable_fields: Arc::new(spec_fields::editable_fields_of(image, spec.placement, spec.force_update)),
             reserved: placement_inputs::reserved(&spec.resources).map(Arc::new),
             restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Arc::new),
             rest: content.as_ref().map(|content| Arc::new(content.text.clone())),
@@ -170,7 +170,7 @@ impl<'a> TaskDecoder<'a> {
         let body: TaskJson<'a> = serde_json::from_str(raw.get()).ok()?;
         let text = body.spec.0.map_or("null", RawValue::get);
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
-        let TaskTemplate { image, places, reserved, restart_limit, rest, parts } = template.clone();
+        let TaskTemplate { image, editable_fields, reserved, restart_limit, rest, parts } = template.clone();
         let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
         let state = TaskState::from(clean(&status.state.text()));
         let container: Option<ContainerStatusJson<'a>> = status.container_status.read();
@@ -182,7 +182,7 @@ impl<'a> TaskDecoder<'a> {
             slot: body.slot.read().filter(|slot| *slot > 0),
             node: Some(node.clone()).filter(|node| !node.is_empty()),
             image,
-            places,
+            editable_fields,
             reserved,
             restart_limit,
             rest,
@@ -204,7 +204,10 @@ impl<'a> TaskDecoder<'a> {
 
     /// Returns the JSON of the template of a task that it has read.
     pub(in crate::docker) fn template_of(&self, task: &Task) -> Option<&'a str> {
-        self.templates.iter().find(|(_, template)| Arc::ptr_eq(&template.places, &task.places)).map(|(text, _)| *text)
+        self.templates
+            .iter()
+            .find(|(_, template)| Arc::ptr_eq(&template.editable_fields, &task.editable_fields))
+            .map(|(text, _)| *text)
     }
 
     /// Returns a cleaned text that the tasks of this list share.

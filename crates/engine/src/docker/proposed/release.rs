@@ -101,7 +101,7 @@ impl Docker {
                 && spec.pointer(IMAGE).is_some_and(|image| image == task.image.as_str())
         });
         if let Some(task) = survivor {
-            set(spec, FORCE, task.places.force.value.clone());
+            set(spec, FORCE, task.editable_fields.force.value.clone());
         }
         self.force_if_needed(spec, now).await
     }

@@ -270,7 +270,7 @@ impl Docker {
         {
             let mut listed = listed.unwrap_or_default();
             for (_, name) in lock(writes).resources.keys().filter(|(own, _)| *own == kind) {
-                if listed.iter().all(|one| one["Spec"]["Name"] != **name) {
+                if listed.iter().all(|object| object["Spec"]["Name"] != **name) {
                     listed.push(json!({ "ID": format!("{MADE_UP}{name}"), "Spec": { "Name": name } }));
                 }
             }

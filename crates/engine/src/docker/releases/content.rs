@@ -13,7 +13,7 @@ use super::{ReleaseKey, ReleasePlace};
 use crate::docker::json_decoder;
 use crate::docker::restore::content;
 use crate::docker::spec_changes::changes;
-use crate::docker::spec_fields::places_of;
+use crate::docker::spec_fields::editable_fields_of;
 use crate::docker::spec_parts::set;
 use crate::docker::stored_form::canonical;
 
@@ -91,7 +91,11 @@ pub(super) fn outline(spec: &Value) -> SpecOutline {
         name: clean(name),
         short_name: clean(short_name.unwrap_or(name)),
         state: Fingerprint::of(&state(spec).to_string()),
-        places: places_of(image, spec["TaskTemplate"].get("Placement").cloned(), spec.pointer(FORCE).cloned()),
+        editable_fields: editable_fields_of(
+            image,
+            spec["TaskTemplate"].get("Placement").cloned(),
+            spec.pointer(FORCE).cloned(),
+        ),
         stack_image: text(STACK_IMAGE_LABEL).map(str::to_owned),
         content: content(spec),
         orders: json_decoder::policy(spec).orders(),

@@ -27,7 +27,7 @@ const LOOK: Duration = Duration::from_secs(1);
 /// How often a request is sent whose answer got lost.
 const POSTS: u32 = 3;
 
-enum Outcome {
+enum RequestEnd {
     Completed,
     /// The steps get this state, for this reason.
     Ended(StepState, Problem),
@@ -75,9 +75,9 @@ async fn forward(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usiz
     }
     let places: Vec<usize> = steps.iter().map(|(at, _)| *at).collect();
     match carry_out(request, run, &places).await? {
-        Outcome::Interrupted => Ok(()),
-        Outcome::Completed => verify(request, run, steps, known).await,
-        Outcome::Ended(state, problem) => {
+        RequestEnd::Interrupted => Ok(()),
+        RequestEnd::Completed => verify(request, run, steps, known).await,
+        RequestEnd::Ended(state, problem) => {
             run.fail(first, problem);
             run.mark_all(&places, state).await
         }
@@ -85,10 +85,10 @@ async fn forward(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usiz
 }
 
 /// Gets the request into the spec, unless it is there, and follows its task.
-async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<Outcome, LeaseLost> {
+async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<RequestEnd, LeaseLost> {
     let (first, database, clock) = (places[0], &request.database, run.cluster.docker.clock());
     let refused =
-        |why: String| Outcome::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
+        |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
     let (began, mut posts) = (clock.boottime(), 0);
     loop {
         let read = async {
@@ -105,7 +105,7 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
             Err(why) => {
                 run.trouble(&why);
                 if is_interrupted(run).await? {
-                    return Ok(Outcome::Interrupted);
+                    return Ok(RequestEnd::Interrupted);
                 }
                 continue;
             }
@@ -125,7 +125,7 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
                 "the database's spec has changed since the plan was made",
                 "find out who changed it, then plan again",
             );
-            return Ok(Outcome::Ended(StepState::Superseded, problem));
+            return Ok(RequestEnd::Ended(StepState::Superseded, problem));
         }
         if posts == POSTS {
             return Err(LeaseLost::Stuck("the control plane neither accepts nor refuses the update".to_owned()));
@@ -159,7 +159,7 @@ async fn follow(
     database: &str,
     task: &str,
     unit: usize,
-) -> Result<Outcome, LeaseLost> {
+) -> Result<RequestEnd, LeaseLost> {
     let clock = run.cluster.docker.clock();
     let (mut after, mut heard) = (None::<String>, clock.boottime());
     loop {
@@ -175,11 +175,11 @@ async fn follow(
                 }
                 after = log["last_entry_id"].as_str().map(str::to_owned).or(after);
                 match log["task_status"].as_str() {
-                    Some("completed") => return Ok(Outcome::Completed),
+                    Some("completed") => return Ok(RequestEnd::Completed),
                     Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
                         let why = api.error(database, task).await.map(|error| format!(": {error}")).unwrap_or_default();
                         let why = format!("the control plane's task is {}{why}", clean(status));
-                        return Ok(Outcome::Ended(StepState::Failed, Problem::new(why, spec_stays(database))));
+                        return Ok(RequestEnd::Ended(StepState::Failed, Problem::new(why, spec_stays(database))));
                     }
                     _ => {}
                 }
@@ -190,7 +190,7 @@ async fn follow(
             Err(why) => run.trouble(&why),
         }
         if is_interrupted(run).await? {
-            return Ok(Outcome::Interrupted);
+            return Ok(RequestEnd::Interrupted);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use async_trait::async_trait;
 use pinnace_core::plan::{Direction, EditedObject, NodeStep, SpecEdit, Step};
 use pinnace_core::planner::{REJOIN, removal_obstacle};
-use pinnace_core::rollout::{NodeObservation, Verdict, assess_node, node_overtaken};
+use pinnace_core::rollout::{Convergence, NodeObservation, assess_node, node_overtaken};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
 use pinnace_core::text::problem::Problem;
@@ -126,7 +126,7 @@ impl SpecEditor for NodeStep {
         watch.show(run, look.lines(), String::new(), &verdict);
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), now);
         match verdict {
-            Verdict::Converged => {
+            Convergence::Converged => {
                 watch.moves_on(run, None, now);
                 if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
                     return None;
@@ -136,12 +136,12 @@ impl SpecEditor for NodeStep {
                 }
                 Some(WatchEnd::Converged)
             }
-            Verdict::Pending(wait) => watch.waits_for(run, wait, now),
-            Verdict::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
+            Convergence::Pending(wait) => watch.waits_for(run, wait, now),
+            Convergence::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
             // The engine never undoes a change of a node.
-            Verdict::Failed { cause, .. } | Verdict::RolledBackByEngine(cause) | Verdict::PausedWithoutFault(cause) => {
-                Some(WatchEnd::Failed(cause))
-            }
+            Convergence::Failed { cause, .. }
+            | Convergence::RolledBackByEngine(cause)
+            | Convergence::PausedWithoutFault(cause) => Some(WatchEnd::Failed(cause)),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, TaskLine, Wait};
 use pinnace_core::plan::{Direction, ImageStep, Replaced};
-use pinnace_core::rollout::{AssignedNode, EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, meddled};
+use pinnace_core::rollout::{AssignedNode, Convergence, EditedFieldsState, ReplicaChange, ServiceObservation, meddled};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, nodes_by_id};
@@ -222,16 +222,16 @@ impl ServiceMemory {
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
         seen: &Reading,
-        verdict: Verdict,
+        verdict: Convergence,
     ) -> Option<WatchEnd> {
-        if let Some(surplus) = self.surplus.take_if(|_| !matches!(verdict, Verdict::Pending(_))) {
+        if let Some(surplus) = self.surplus.take_if(|_| !matches!(verdict, Convergence::Pending(_))) {
             watch.note(run, format!("{}: {}", surplus.describe(), Surplus::CAUSE));
             if surplus.goes_on {
                 run.emit(ChangeEventKind::Repeats { unit: watch.turn.at });
             }
         }
         if run.obeyed.contains(&OperatorCommand::EndWatch)
-            && matches!(verdict, Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod))
+            && matches!(verdict, Convergence::Converged | Convergence::Pending(Wait::MonitorPeriod))
             && run.progress.is_only_watched(&run.record.plan)
         {
             // The line about what was checked names this time.
@@ -240,25 +240,25 @@ impl ServiceMemory {
             return Some(WatchEnd::Converged);
         }
         match verdict {
-            Verdict::Converged => {
+            Convergence::Converged => {
                 watch.moves_on(run, None, seen.now);
                 let has_settled = watch.has_settled::<ServiceRevision>(run, &seen.revision.service.id, seen.now).await;
                 has_settled.then_some(WatchEnd::Converged)
             }
-            Verdict::Failed { cause, sequel } => {
+            Convergence::Failed { cause, sequel } => {
                 let mut problem = self.failure(cause, sequel);
                 if watch.has_arrived() {
                     problem.why.push_str(", after it had started");
                 }
                 Some(WatchEnd::Failed(problem))
             }
-            Verdict::PausedWithoutFault(cause) => self.continue_rollout(run, watch, seen, cause).await,
-            Verdict::RolledBackByEngine(cause) => {
+            Convergence::PausedWithoutFault(cause) => self.continue_rollout(run, watch, seen, cause).await,
+            Convergence::RolledBackByEngine(cause) => {
                 let cause = self.excused.crash.clone().unwrap_or(cause);
                 Some(WatchEnd::RolledBackByEngine(self.failure(cause, Some("the engine rolled it back"))))
             }
-            Verdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
-            Verdict::Pending(wait) => watch.waits_for(run, wait, seen.now),
+            Convergence::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
+            Convergence::Pending(wait) => watch.waits_for(run, wait, seen.now),
         }
     }
 
@@ -306,7 +306,7 @@ pub(crate) fn show(
     run: &mut ChangeRun,
     watch: &Watch<'_>,
     look: &ServiceObservation<'_>,
-    verdict: &Verdict,
+    verdict: &Convergence,
     is_target: impl Fn(&Task) -> bool,
 ) {
     let mut tasks: Vec<&Task> = look.tasks.iter().collect();

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, Wait};
 use pinnace_core::plan::{GateWait, StepState};
-use pinnace_core::rollout::Verdict;
+use pinnace_core::rollout::Convergence;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 
@@ -42,7 +42,7 @@ impl Observer for SiteCheck {
         watch.rest = Some(Self::PAUSE);
         let show = |run: &mut ChangeRun, text: String| {
             let wait = Wait::Gate(GateWait::Site(text));
-            watch.show(run, [], String::new(), &Verdict::Pending(wait.clone()));
+            watch.show(run, [], String::new(), &Convergence::Pending(wait.clone()));
             wait
         };
         let end = match self.look(&run.cluster.docker, run.options.stuck, run.options.deadline).await {

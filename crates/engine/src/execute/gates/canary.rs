@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, HoldState, OperatorCommand, Question};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Canary, Direction, StepState};
-use pinnace_core::rollout::{EditedFieldsState, Verdict};
+use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::swarm::{Service, TaskState, describe_spread};
 use pinnace_core::text::problem::Problem;
 
@@ -91,8 +91,8 @@ impl CanaryGate {
             self.told = new;
             watch.note(run, describe_spread(new, self.canary.tasks));
         }
-        let is_up = *verdict == Verdict::Converged;
-        if !is_up && (self.since.is_none() || !matches!(verdict, Verdict::Pending(_))) {
+        let is_up = *verdict == Convergence::Converged;
+        if !is_up && (self.since.is_none() || !matches!(verdict, Convergence::Pending(_))) {
             return Ok(Ruling::Pass);
         }
         let is_ordered = run.progress.hold(unit) == HoldState::Ordered;

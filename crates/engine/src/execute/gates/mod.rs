@@ -21,7 +21,7 @@ use async_trait::async_trait;
 use pinnace_core::change::{Concern, Wait};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::plan::{Direction, GateWait, PlannedGate, Step, StepState};
-use pinnace_core::rollout::{ServiceObservation, Verdict};
+use pinnace_core::rollout::{Convergence, ServiceObservation};
 use pinnace_core::swarm::ProbeAnswer;
 use pinnace_core::text::problem::Problem;
 
@@ -90,7 +90,7 @@ pub(super) struct Sight<'a> {
     pub revision: &'a ServiceRevision,
     pub look: ServiceObservation<'a>,
     /// That of the tasks, or the wait of an earlier gate.
-    pub verdict: Verdict,
+    pub verdict: Convergence,
     pub proof: Proof,
 }
 
@@ -163,8 +163,8 @@ impl Gates {
                 Err(lost) => return Err(Some(WatchEnd::Lost(lost))),
                 Ok(Ruling::Hold) => return Err(None),
                 // No wait hides a failure.
-                Ok(Ruling::Wait(wait)) if matches!(sight.verdict, Verdict::Converged | Verdict::Pending(_)) => {
-                    sight.verdict = Verdict::Pending(Wait::Gate(wait));
+                Ok(Ruling::Wait(wait)) if matches!(sight.verdict, Convergence::Converged | Convergence::Pending(_)) => {
+                    sight.verdict = Convergence::Pending(Wait::Gate(wait));
                 }
                 Ok(ruling) => {
                     if let Some(end) = end_of(run, watch.turn, ruling) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::{HoldState, Wait};
 use pinnace_core::plan::{Direction, GateWait};
-use pinnace_core::rollout::{ServiceObservation, Verdict};
+use pinnace_core::rollout::{Convergence, ServiceObservation};
 use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
@@ -55,8 +55,8 @@ struct Round {
 impl Gate for ProbeGate {
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
         let hold = run.progress.hold(watch.turn.at);
-        let is_monitored = sight.verdict == Verdict::Pending(Wait::MonitorPeriod);
-        let is_up = (is_monitored || sight.verdict == Verdict::Converged) && !watch.up.value.is_empty();
+        let is_monitored = sight.verdict == Convergence::Pending(Wait::MonitorPeriod);
+        let is_up = (is_monitored || sight.verdict == Convergence::Converged) && !watch.up.value.is_empty();
         let applies = is_up && watch.turn.direction == Direction::Forward && hold != HoldState::Overruled;
         let now = run.now();
         let fails = self.last.wait.is_some();

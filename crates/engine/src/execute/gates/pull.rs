@@ -46,7 +46,7 @@ enum PullState {
     LeftOut,
 }
 
-enum Outcome {
+enum PullEnd {
     Pulled(Vec<NodePull>),
     Failed { at: usize, problem: Problem },
     CalledOff,
@@ -64,16 +64,16 @@ impl Gate for PullGate {
         let began = run.now();
         let outcome = match patiently("the nodes", || run.cluster.docker.nodes()).await {
             Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
-            Err(problem) => Outcome::Failed { at: turn.at, problem },
+            Err(problem) => PullEnd::Failed { at: turn.at, problem },
         };
         run.remove_jobs().await;
         for (at, _) in &steps {
             run.show_wait(*at, None, Vec::new());
         }
         let pulls = match outcome {
-            Outcome::Pulled(pulls) => pulls,
-            Outcome::CalledOff => return Ok(false),
-            Outcome::Failed { at, problem } => {
+            PullEnd::Pulled(pulls) => pulls,
+            PullEnd::CalledOff => return Ok(false),
+            PullEnd::Failed { at, problem } => {
                 run.fail(at, problem.causing("no task was stopped"));
                 run.mark(at, StepState::RolledBack, run.doubt).await?;
                 run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
@@ -82,7 +82,7 @@ impl Gate for PullGate {
         };
         let took = span(run.now().saturating_sub(began));
         for (at, _) in steps {
-            let count = pulls.iter().filter(|one| one.steps.contains(&at) && one.state == PullState::Pulled).count();
+            let count = pulls.iter().filter(|pull| pull.steps.contains(&at) && pull.state == PullState::Pulled).count();
             if count > 0 {
                 run.note(at, format!("pulled first on {count} {}, in {took}", plural(count, "node")));
             }
@@ -91,10 +91,10 @@ impl Gate for PullGate {
     }
 }
 
-async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<Outcome, LeaseLost> {
+async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<PullEnd, LeaseLost> {
     let docker = run.cluster.docker.clone();
     let prefix = run.announce_job("pull").await?;
-    let steps: BTreeSet<usize> = pulls.iter().flat_map(|one| one.steps.clone()).collect();
+    let steps: BTreeSet<usize> = pulls.iter().flat_map(|pull| pull.steps.clone()).collect();
     for &unit in &steps {
         run.emit(ChangeEventKind::Phase { unit, phase: StepPhase::Verify, direction: Direction::Forward });
     }
@@ -104,23 +104,24 @@ async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<Outcome
             if pull.state == PullState::Queued
                 && let Some(problem) = pull.start(run, &format!("{prefix}-{}", nth + 1)).await?
             {
-                return Ok(Outcome::Failed { at: pull.steps[0], problem });
+                return Ok(PullEnd::Failed { at: pull.steps[0], problem });
             }
             if let PullState::Running { job, .. } = &pull.state {
                 jobs.push(job.clone());
             }
         }
         if !pulls.iter().any(NodePull::is_open) {
-            return Ok(Outcome::Pulled(pulls));
+            return Ok(PullEnd::Pulled(pulls));
         }
         for at in &steps {
-            let own = pulls.iter().filter(|one| one.steps.contains(at));
-            let open: Vec<_> = own.clone().filter(|one| one.is_open()).map(|one| one.node.hostname.clone()).collect();
+            let own = pulls.iter().filter(|pull| pull.steps.contains(at));
+            let open: Vec<_> =
+                own.clone().filter(|pull| pull.is_open()).map(|pull| pull.node.hostname.clone()).collect();
             let lines: Vec<_> = own.map(NodePull::line).collect();
             run.show_wait(*at, (!open.is_empty()).then_some(GateWait::Pulls { open, all: lines.len() }), lines);
         }
         if run.is_called_off_after(LOOK, Direction::Forward).await? {
-            return Ok(Outcome::CalledOff);
+            return Ok(PullEnd::CalledOff);
         }
         let read = tokio::try_join!(docker.tasks(TaskFilter::History(&jobs)), docker.nodes());
         match &read {
@@ -130,7 +131,7 @@ async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<Outcome
         let (tasks, nodes) = read.unwrap_or_default();
         for pull in &mut pulls {
             if let Some(problem) = pull.judge(run, &tasks, &nodes).await {
-                return Ok(Outcome::Failed { at: pull.steps[0], problem });
+                return Ok(PullEnd::Failed { at: pull.steps[0], problem });
             }
         }
     }
@@ -207,7 +208,7 @@ fn by_node(steps: &[(usize, Step)], nodes: &[Node]) -> Vec<NodePull> {
     for (at, step) in steps {
         let Some((planned, image)) = step.pull().zip(step.image()) else { continue };
         for node in nodes.iter().filter(|node| planned.nodes.contains(&node.id) && node.takes_tasks()) {
-            match pulls.iter_mut().find(|one| one.image == image.to.image && one.node.id == node.id) {
+            match pulls.iter_mut().find(|pull| pull.image == image.to.image && pull.node.id == node.id) {
                 Some(pull) => pull.steps.push(*at),
                 None => pulls.push(NodePull {
                     image: image.to.image.clone(),

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
-use pinnace_core::rollout::Verdict;
+use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::databases::labelled::{Clearance, CommandAnswer, LabelledMember};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
@@ -61,7 +61,7 @@ impl Gate for ReadyGate {
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
         let turn = watch.turn;
         if turn.step.image().is_none()
-            || sight.verdict != Verdict::Converged
+            || sight.verdict != Convergence::Converged
             || watch.up.value.is_empty()
             || self.is_waived
         {
@@ -106,7 +106,7 @@ impl ReadyGate {
     }
 
     fn peers(&self, run: &ChangeRun) -> Peers {
-        let is_other = |id: &ServiceId| self.rule.others().any(|one| one.id == *id);
+        let is_other = |id: &ServiceId| self.rule.others().any(|member| member.id == *id);
         Peers::find(run, |step: &Step| {
             step.labelled_members().map(|rule| rule.service.clone()).filter(is_other).collect()
         })
@@ -116,7 +116,7 @@ impl ReadyGate {
         if self.rule.others().next().is_none() {
             return Ok(Ruling::Pass);
         }
-        let all: Vec<ServiceId> = self.rule.cluster.iter().map(|one| one.id.clone()).collect();
+        let all: Vec<ServiceId> = self.rule.cluster.iter().map(|member| member.id.clone()).collect();
         let Some(answers) = ask(run, (&self.rule, READY_LABEL), &all).await? else { return Ok(Ruling::Pass) };
         let lacking = answers.iter().filter(|(_, answer)| !answer.passes()).map(|(id, _)| id.clone()).collect();
         if self.lacking.0 != lacking {
@@ -170,7 +170,7 @@ impl ReadyGate {
     /// Returns whether the cluster was broken before this step, and still lacks members without which none can pass.
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let restarted = self.peers(run).situation(run, turn).passed;
-        let others: Vec<ServiceId> = self.rule.others().map(|one| one.id.clone()).collect();
+        let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();
         if !run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
             || others.iter().all(|id| restarted.contains(id))
         {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::Wait;
 use pinnace_core::plan::{GateWait, Replicas, StepKind};
-use pinnace_core::rollout::Verdict;
+use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::{TaskPair, shared_database};
 use pinnace_core::text::problem::Problem;
 
@@ -50,7 +50,7 @@ impl Gate for TwoServersGate {
             watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));
         }
         Ok(match sight.verdict {
-            Verdict::Converged | Verdict::Pending(Wait::MonitorPeriod | Wait::JudgedAfterDelay(_)) => {
+            Convergence::Converged | Convergence::Pending(Wait::MonitorPeriod | Wait::JudgedAfterDelay(_)) => {
                 Ruling::Wait(GateWait::TwoServers { host })
             }
             _ => Ruling::Pass,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::finding::{Finding, gathered};
-use pinnace_core::history::{TimelineEntry, in_force};
+use pinnace_core::history::{HistoryEntry, in_force};
 use pinnace_core::journal::GroupHistory;
 use pinnace_core::planner::check::running_image_checks;
 use pinnace_core::swarm::id::ServiceId;
@@ -115,7 +115,7 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
     let mut all: Vec<_> = world.histories().flat_map(GroupHistory::newest_first).collect();
     all.sort_by_key(|entry| std::cmp::Reverse(entry.slot.labels.at));
     let entry = |entry: &pinnace_core::journal::ChangeEntry| {
-        let line = TimelineEntry::Change(entry);
+        let line = HistoryEntry::Change(entry);
         let name = format!("{}: {}", entry.slot.name(), line.describe());
         let target = PaletteTarget::Change(entry.slot.group()?, entry.slot.change.clone());
         // By these words people look for a change that waits for them.

@@ -112,7 +112,7 @@ impl Choices {
         let Some(service) = world.services.get(service) else { return Vec::new() };
         let mut all = newest_first(revision_list(world, service, facts, model.now));
         all.retain(|revision| revision.source != CandidateSource::Registry);
-        self.builds = builds_apart(all.iter().map(|revision| revision.places.image.as_str()), facts);
+        self.builds = builds_apart(all.iter().map(|revision| revision.editable_fields.image.as_str()), facts);
         all
     }
 
@@ -120,17 +120,17 @@ impl Choices {
     fn listed(&self, revisions: &[RollbackCandidate], filter: &str) -> Vec<Choice> {
         let matches = |revision: &&RollbackCandidate| {
             let id = revision.copy.revision().map_or("", |revision| &revision.id);
-            without_digest(&revision.places.image).rsplit(':').next().is_some_and(|tag| tag.contains(filter))
+            without_digest(&revision.editable_fields.image).rsplit(':').next().is_some_and(|tag| tag.contains(filter))
                 || id == filter
         };
         let of_revision = |revision: &RollbackCandidate| Choice {
-            image: revision.places.image.clone(),
+            image: revision.editable_fields.image.clone(),
             source: Source::Revision(Box::new(revision.clone())),
         };
         let mut rows: Vec<Choice> = revisions.iter().filter(matches).map(of_revision).collect();
 
         let had: Vec<ImageRef> =
-            revisions.iter().filter_map(|revision| ImageRef::parse(&revision.places.image).ok()).collect();
+            revisions.iter().filter_map(|revision| ImageRef::parse(&revision.editable_fields.image).ok()).collect();
         let mut found = matching(&self.tags.all, filter, false);
         if found.is_empty() {
             let meant = similar_tag(filter, self.tags.all.iter().map(|image| image.tag.as_str()));

@@ -113,7 +113,7 @@ impl<'a> CoveredServices<'a> {
         let mut found = BTreeMap::new();
         let images = self.services.iter().flat_map(|service| rolled_back_images(&cluster.world, self.group, service));
         for (image, decision) in images {
-            if let Some(at) = all.iter().position(|one| one.is(&image)) {
+            if let Some(at) = all.iter().position(|candidate| candidate.is(&image)) {
                 found.entry(at).or_insert(decision);
             }
         }
@@ -166,7 +166,7 @@ impl<'a> CoveredServices<'a> {
             // A repository is typed, so proposals from other repositories are left out.
             let asked = ImageRef::parse(repository);
             let is_there = |image: &ImageRef| asked.as_ref().is_ok_and(|asked| asked.same_repository(image));
-            proposals.retain(|one| ImageRef::parse(&one.image).is_ok_and(|image| is_there(&image)));
+            proposals.retain(|proposal| ImageRef::parse(&proposal.image).is_ok_and(|image| is_there(&image)));
         }
         let names = cluster.facts.tags(repository).known();
         let (ran, failed) = self.past(cluster);

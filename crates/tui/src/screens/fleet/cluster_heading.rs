@@ -73,7 +73,7 @@ fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRol
         return vec![(StyleRole::Text, text(row.services, "found or not known"))];
     }
     let rows = fleet.list_of(row.cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
-    let open = count_undecided(model, fleet, rows.map(|one| (row.cluster, one)));
+    let open = count_undecided(model, fleet, rows.map(|service| (row.cluster, service)));
     let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
     found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
 }

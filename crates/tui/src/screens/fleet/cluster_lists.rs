@@ -86,13 +86,14 @@ impl ListRoom {
             return Self { page: page.saturating_sub(model.clusters.count()) / troubled.max(1), fits_all: false };
         }
         // A service in trouble has a line below it.
-        let lines =
-            |one: &ClusterState| 1 + one.world.groups().count() + one.world.services.len() + one.needing_attention();
+        let lines = |cluster: &ClusterState| {
+            1 + cluster.world.groups().count() + cluster.world.services.len() + cluster.needing_attention()
+        };
         let lines: usize = all().map(lines).sum();
         if lines <= page {
             return Self { page, fits_all: true };
         }
-        let troubled = all().filter(|one| one.needing_attention() > 0).count().max(1);
+        let troubled = all().filter(|cluster| cluster.needing_attention() > 0).count().max(1);
         let left = page.saturating_sub(model.clusters.count());
         Self { page: (left / troubled).max(LEAST), fits_all: false }
     }
@@ -251,7 +252,7 @@ pub(crate) fn refresh(model: &mut Model, fleet: &mut FleetState) {
     let is_deleted = fleet.cursor.as_ref().and_then(FleetRowId::service);
     let is_deleted = is_deleted.is_some_and(|id| !model.world().services.contains_key(id));
     let all = model.clusters.iter().map(|(cluster, _)| cluster);
-    let clusters: Vec<_> = all.filter(|one| model.all_clusters || *one == model.active).collect();
+    let clusters: Vec<_> = all.filter(|cluster| model.all_clusters || *cluster == model.active).collect();
     for cluster in clusters.iter().copied() {
         if fleet.list_of(cluster, model.active).is_some_and(|list| list.is_current) {
             continue;
@@ -439,7 +440,8 @@ pub(crate) fn outdate_images<'a>(
         *known.entry(image).or_insert_with(|| answered.iter().any(|answered| is_concerned(image, answered, facts)))
     };
     let failed = |service: &Service| world.health(&service.id)?.error.as_ref().map(|error| error.image.as_str());
-    let old = world.services.values().filter(|one| is_old(one.image()) || failed(one).is_some_and(&mut is_old));
+    let old =
+        world.services.values().filter(|service| is_old(service.image()) || failed(service).is_some_and(&mut is_old));
     let old: Vec<_> = old.map(|service| (GroupKey::of(service), service.id.clone())).collect();
     let list = fleet.list_mut(cluster, model.active);
     for (group, id) in &old {

@@ -101,7 +101,7 @@ pub(crate) fn follow_filter(model: &mut Model, fleet: &mut FleetState) {
         return;
     }
     let Some((wanted, rest)) = fleet.filter.split_cluster() else { return };
-    let names = |one: &ClusterState| one.names().map(str::to_lowercase);
+    let names = |cluster: &ClusterState| cluster.names().map(str::to_lowercase);
     let find = |is_it: &dyn Fn(&str) -> bool| {
         model.clusters.iter().find(|(_, one)| names(one).iter().any(|name| is_it(name))).map(|(id, _)| id)
     };

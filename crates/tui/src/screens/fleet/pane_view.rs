@@ -91,7 +91,7 @@ fn add_changes(pane: &mut Pane<'_>, model: &Model, group: &GroupKey, scope: &Sco
     if model.world().journal_fault().is_some() {
         pane.paragraph(StyleRole::Unknown, "Its pins and changes are not known: the journal cannot be read.");
     }
-    let mut entries = timeline(model.world(), Some((group, scope)));
+    let mut entries = history_entries(model.world(), Some((group, scope)));
     entries.truncate(lines.saturating_sub(pane.lines.len()));
     add_entries(pane, model, &entries);
 }

@@ -491,7 +491,7 @@ mod tests {
                 tasks[0].state = TaskState::Rejected;
                 tasks[0].desired = TaskState::Shutdown;
                 tasks[0].error = (*how).into();
-                service.previous = Some(sample::places("reg/app:1.6"));
+                service.previous = Some(sample::editable_fields("reg/app:1.6"));
                 service.running = Some(0);
             }
             all.push((service, tasks));

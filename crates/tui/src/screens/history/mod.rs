@@ -4,7 +4,7 @@ mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::{Episode, TimelineEntry, episodes};
+use pinnace_core::history::{Episode, HistoryEntry, episodes};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnwatchedTime};
 use pinnace_core::plan::{Plan, Scope, Step, StepState, Values};
@@ -36,7 +36,7 @@ use crate::screens::{
 #[derive(Clone, Debug)]
 pub struct HistoryRow<'a> {
     /// The change, or the event that no change explains.
-    pub entry: TimelineEntry<'a>,
+    pub entry: HistoryEntry<'a>,
     /// True if the change's steps are shown below it.
     pub open: bool,
     /// The sum of the events that belong to it, which are rows of their own while it is open; empty if there are none.
@@ -47,7 +47,7 @@ pub struct HistoryRow<'a> {
 
 impl<'a> HistoryRow<'a> {
     /// Makes the row of an entry on its own.
-    pub(crate) fn plain(entry: TimelineEntry<'a>) -> Self {
+    pub(crate) fn plain(entry: HistoryEntry<'a>) -> Self {
         Self { entry, open: false, summary: String::new(), is_part: false }
     }
 
@@ -61,18 +61,18 @@ impl<'a> HistoryRow<'a> {
     /// Returns the identity of the entry.
     pub(crate) fn id(&self) -> HistoryRowId {
         match self.entry {
-            TimelineEntry::Change(change) => HistoryRowId::Change(change.slot.change.clone()),
-            TimelineEntry::Event(event) => HistoryRowId::Event(Box::new(event.clone())),
-            TimelineEntry::Gap(gap) => HistoryRowId::Gap(*gap),
+            HistoryEntry::Change(change) => HistoryRowId::Change(change.slot.change.clone()),
+            HistoryEntry::Event(event) => HistoryRowId::Event(Box::new(event.clone())),
+            HistoryEntry::Gap(gap) => HistoryRowId::Gap(*gap),
         }
     }
 
     /// Returns whether the entry has this identity.
     fn is(&self, id: &HistoryRowId) -> bool {
         match (self.entry, id) {
-            (TimelineEntry::Change(change), HistoryRowId::Change(id)) => change.slot.change == *id,
-            (TimelineEntry::Event(event), HistoryRowId::Event(id)) => event == id.as_ref(),
-            (TimelineEntry::Gap(gap), HistoryRowId::Gap(id)) => gap == id,
+            (HistoryEntry::Change(change), HistoryRowId::Change(id)) => change.slot.change == *id,
+            (HistoryEntry::Event(event), HistoryRowId::Event(id)) => event == id.as_ref(),
+            (HistoryEntry::Gap(gap), HistoryRowId::Gap(id)) => gap == id,
             _ => false,
         }
     }
@@ -88,7 +88,7 @@ pub enum HistoryRowId {
     Gap(UnwatchedTime),
 }
 
-fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
+fn mentions(entry: &HistoryEntry<'_>, word: &str) -> bool {
     let is_in = |text: &str| text.to_lowercase().contains(word);
     if is_in(&entry.describe()) || is_in(&entry.by()) || is_in(&entry.group_name()) || entry.outcome().contains(word) {
         return true;
@@ -125,7 +125,7 @@ impl HistoryState {
         let entries = entries(world, &self.span).into_iter();
         let passing = entries.filter(|entry| self.filter.passes_by_words(|word| mentions(entry, word)));
         let passing: Vec<_> = passing.collect();
-        let alone = |entry: &TimelineEntry<'a>| Episode { entry: *entry, parts: Vec::new() };
+        let alone = |entry: &HistoryEntry<'a>| Episode { entry: *entry, parts: Vec::new() };
         // What somebody looks for is not hidden.
         let all = if self.filter.is_empty() { episodes(&passing) } else { passing.iter().map(alone).collect() };
         let mut rows = Vec::with_capacity(all.len());
@@ -197,11 +197,11 @@ impl HistoryState {
     fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
         let cluster = self.cluster;
         match chosen(model, self)? {
-            TimelineEntry::Change(entry) => {
+            HistoryEntry::Change(entry) => {
                 let group = entry.slot.group().filter(|_| !entry.slot.labels.state.is_terminal())?;
                 Some(Destination::Change { cluster, group, id: ChangeKey::Change(entry.slot.change.clone()) })
             }
-            TimelineEntry::Event(event) => match &event.what {
+            HistoryEntry::Event(event) => match &event.what {
                 ExternalEventKind::Deployed { .. } => None,
                 ExternalEventKind::Node { id, .. } => model.clusters[cluster]
                     .world
@@ -213,7 +213,7 @@ impl HistoryState {
                     Some(Destination::Service { cluster, id: id?, name, group: event.group()?.clone() })
                 }
             },
-            TimelineEntry::Gap(_) => None,
+            HistoryEntry::Gap(_) => None,
         }
     }
 
@@ -221,12 +221,12 @@ impl HistoryState {
     /// time that nobody watched.
     fn has_only_details(&self, model: &Model) -> bool {
         match chosen(model, self) {
-            Some(TimelineEntry::Event(event)) => match event.what {
+            Some(HistoryEntry::Event(event)) => match event.what {
                 ExternalEventKind::Deployed { .. } => true,
                 ExternalEventKind::Service { .. } => self.destination(model, &self.selection(model)).is_none(),
                 _ => false,
             },
-            Some(TimelineEntry::Gap(_)) => true,
+            Some(HistoryEntry::Gap(_)) => true,
             _ => false,
         }
     }
@@ -253,7 +253,7 @@ impl Screen for HistoryState {
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
         let item = chosen(model, self);
-        if let Some(TimelineEntry::Event(event)) = item {
+        if let Some(HistoryEntry::Event(event)) = item {
             return self.selection_of_event(one, event);
         }
         let entry = item.and_then(|item| item.change());
@@ -431,7 +431,7 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
     let Some(entry) = item.change() else {
         let by = if item.by().is_empty() { "not known".to_owned() } else { item.by() };
         let mut lines = vec![format!("event    {}", item.outcome())];
-        if !matches!(item, TimelineEntry::Gap(_)) {
+        if !matches!(item, HistoryEntry::Gap(_)) {
             lines.push(format!("about    {}", item.group_name()));
             lines.push(format!("by       {by}"));
         }
@@ -492,7 +492,7 @@ pub fn items<'a>(model: &'a Model, screen: &'a HistoryState) -> Vec<HistoryRow<'
 }
 
 /// Returns the change or event under the cursor .
-pub(crate) fn chosen<'a>(model: &'a Model, screen: &'a HistoryState) -> Option<TimelineEntry<'a>> {
+pub(crate) fn chosen<'a>(model: &'a Model, screen: &'a HistoryState) -> Option<HistoryEntry<'a>> {
     let items = items(model, screen);
     items.get(screen.at(&items)).map(|item| item.entry)
 }

@@ -1,6 +1,6 @@
 //! The view of the history: time, outcome, group, effect, operator and reason of each change.
 
-use pinnace_core::history::TimelineEntry;
+use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::plan::{Step, Values};
 use pinnace_core::reference::{apart, short};
@@ -20,7 +20,7 @@ use crate::widgets::{frame, symbols, timeline_table};
 /// Counts the changes and the events of a list, in words.
 fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
     let changes = list.iter().filter(|item| item.entry.change().is_some()).count();
-    let gaps = list.iter().filter(|item| matches!(item.entry, TimelineEntry::Gap(_))).count();
+    let gaps = list.iter().filter(|item| matches!(item.entry, HistoryEntry::Gap(_))).count();
     let of = |count: usize, noun: &str| format!("{count} {}", plural(count, noun));
     match (changes, list.len() - gaps - changes) {
         (changes, 0) => of(changes, "change"),
@@ -100,7 +100,7 @@ fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
 }
 
 /// Shows an entry in full, which its row may have cut.
-fn pane<'a>(model: &'a Model, entry: &TimelineEntry<'_>) -> Pane<'a> {
+fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     let when = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();
     let note = dotted([(StyleRole::Dim, when), (StyleRole::Dim, entry.by())]);
     let mut pane = Pane::new(model, Title::new(entry.group_name()).with_note(note));

@@ -89,7 +89,7 @@ impl LogBuffer {
         let old = self.lines.split_off(place);
         let moved: Vec<LineNumber> = marks.iter().map(|mark| **mark).collect();
         for (number, line) in (self.first + place as u64..).zip(old) {
-            while let Some(earlier) = added.next_if(|one| one.order < line.order) {
+            while let Some(earlier) = added.next_if(|earlier| earlier.order < line.order) {
                 self.lines.push_back(earlier);
             }
             for (mark, before) in marks.iter_mut().zip(&moved).filter(|(_, before)| **before == number) {

@@ -83,7 +83,7 @@ fn lives(world: &World, logs: &LogsState) -> Vec<String> {
     let own = logs.lines.task().and_then(label).or_else(|| known.iter().find_map(|task| label(&task.id)));
     let shares = |id: &str| own.is_some() && label(id) == own;
     if known.is_empty() {
-        known.extend(all(world, logs).find(|task| shares(&task.id)).into_iter().flat_map(|one| slot(world, one)));
+        known.extend(all(world, logs).find(|task| shares(&task.id)).into_iter().flat_map(|task| slot(world, task)));
     }
     known.sort_by_key(|task| task.created);
     let is_gone = |id: &str| all(world, logs).all(|task| task.id != id);

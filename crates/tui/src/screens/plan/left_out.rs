@@ -16,7 +16,7 @@ impl PlanState {
         let plan = &self.shown.plan;
         let step = plan.steps.get(self.at).ok_or(Unavailable::NoService)?;
         let mut planned =
-            self.each().flat_map(|one| &one.shown.plan.steps).filter(|step| step.action != StepAction::None);
+            self.each().flat_map(|plan| &plan.shown.plan.steps).filter(|step| step.action != StepAction::None);
         let why = if self.has_left_out(step) {
             return Ok(step);
         } else if step.action == StepAction::None {

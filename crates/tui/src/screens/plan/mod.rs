@@ -227,7 +227,7 @@ impl PlanState {
         let plan = &self.shown.plan;
         let is_by_setting = || {
             plan.steps.iter().any(|step| step.via().is_some())
-                || plan.findings.iter().any(|one| one.is(Code::ControlPlaneRefuses))
+                || plan.findings.iter().any(|finding| finding.is(Code::ControlPlaneRefuses))
         };
         self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
     }
@@ -259,7 +259,7 @@ impl PlanState {
 
     /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
     pub(crate) fn next_guess(&self) -> Option<&str> {
-        let mut all = self.chosen_finding().into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
+        let mut all = self.chosen_finding().into_iter().chain(self.each().flat_map(|plan| &plan.shown.plan.findings));
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
@@ -630,8 +630,10 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     lines.extend(step.reasons().map(|reason| format!("reason   {}", clean(&reason.text))));
     lines.extend(effects(step, model.now));
     let has_step = |name: &String| plan.steps.iter().any(|step| step.name == *name);
-    for finding in
-        plan.findings.iter().filter(|one| one.services.contains(&step.name) || !one.services.iter().any(has_step))
+    for finding in plan
+        .findings
+        .iter()
+        .filter(|finding| finding.services.contains(&step.name) || !finding.services.iter().any(has_step))
     {
         lines.push(clean(&format!("{:<8} {}: {}", finding.severity.to_string(), finding.code, finding.message)));
         lines.extend(
@@ -656,8 +658,9 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
         lines.push(format!("Left out, because an error blocks {pronoun}: {}", blocked.join(", ")));
     }
     let clusters = screen.clusters().into_iter().map(|cluster| &model.clusters[cluster]);
-    let protected = clusters.filter(|one| is_first_question && one.guard == WriteProtection::Protected);
-    lines.extend(protected.map(|one| format!("Cluster {} is protected: confirm the change.", clean(&one.name))));
+    let protected = clusters.filter(|cluster| is_first_question && cluster.guard == WriteProtection::Protected);
+    lines
+        .extend(protected.map(|cluster| format!("Cluster {} is protected: confirm the change.", clean(&cluster.name))));
     if lines.is_empty() {
         return None;
     }

@@ -109,14 +109,14 @@ impl PlanState {
 /// Checks whether an action on the parts or the options of a rollback is possible.
 pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let options = &screen.options.rollback;
-    let names_others = |one: &PlanState| one.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));
+    let names_others = |plan: &PlanState| plan.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));
     let why = match (action, screen.chosen_part()) {
         (Action::WholeDeploy, _) if !options.whole_deploy && !screen.each().any(names_others) => {
             "this plan leaves out no service of the same deploy".to_owned()
         }
         (Action::MarkAll, _) if !screen.each().any(PlanState::offers_parts) => "no part is left out".to_owned(),
         (Action::AllAtOnce, _) if screen.options.care.canary.is_some() => "this plan has a canary".to_owned(),
-        (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|one| one.can_hurry(model)) => {
+        (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|plan| plan.can_hurry(model)) => {
             "it is only for a rollback, and never for a database".to_owned()
         }
         (Action::Values, _) if screen.shown.plan.deploy.is_some() => {

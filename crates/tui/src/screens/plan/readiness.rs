@@ -96,15 +96,17 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
     let plan = &screen.shown.plan;
     match action {
         Action::Apply => obstacle(model, screen).map_or(Ok(()), |why| Err(Unavailable::Obstacle(why))),
-        Action::Acknowledge if screen.each().all(|one| is_blocked(&one.shown.plan)) => {
+        Action::Acknowledge if screen.each().all(|plan| is_blocked(&plan.shown.plan)) => {
             Err(Unavailable::Obstacle("this plan is blocked by an error".to_owned()))
         }
-        Action::Acknowledge if screen.each().all(|one| one.shown.plan.warnings() == 0) => Err(Unavailable::NoWarnings),
-        Action::AcceptUnverified if screen.each().all(|one| one.shown.plan.unchecked().next().is_none()) => {
+        Action::Acknowledge if screen.each().all(|plan| plan.shown.plan.warnings() == 0) => {
+            Err(Unavailable::NoWarnings)
+        }
+        Action::AcceptUnverified if screen.each().all(|plan| plan.shown.plan.unchecked().next().is_none()) => {
             Err(Unavailable::AllVerified)
         }
         Action::NextTrouble | Action::PreviousTrouble
-            if screen.each().all(|one| one.shown.plan.decisive_findings().next().is_none()) =>
+            if screen.each().all(|plan| plan.shown.plan.decisive_findings().next().is_none()) =>
         {
             Err(Unavailable::NothingWrong)
         }
@@ -131,20 +133,22 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
         Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
-        Action::StopFirst if !screen.each().any(|one| offers_stop_first(model, one)) => {
+        Action::StopFirst if !screen.each().any(|plan| offers_stop_first(model, plan)) => {
             Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
         }
-        Action::Override if screen.each().flat_map(|one| &one.shown.plan.findings).all(|one| one.guess.is_none()) => {
+        Action::Override
+            if screen.each().flat_map(|plan| &plan.shown.plan.findings).all(|finding| finding.guess.is_none()) =>
+        {
             Err(Unavailable::Obstacle("no error in this plan can be overridden".to_owned()))
         }
-        Action::StopFirst | Action::Override if screen.each().any(|one| !one.queries().is_empty()) => {
+        Action::StopFirst | Action::Override if screen.each().any(|plan| !plan.queries().is_empty()) => {
             Err(Unavailable::Stale)
         }
         // They are about the update of an image.
         Action::Credentials | Action::StartFirst if plan.image_updates().next().is_none() => {
             Err(Unavailable::NothingPlanned)
         }
-        Action::Credentials | Action::StartFirst if screen.each().any(|one| !one.queries().is_empty()) => {
+        Action::Credentials | Action::StartFirst if screen.each().any(|plan| !plan.queries().is_empty()) => {
             Err(Unavailable::Stale)
         }
         Action::StepMode | Action::Copy | Action::Credentials | Action::StartFirst | Action::Reason
@@ -155,7 +159,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         // It pauses between groups too.
         Action::StepMode if screen.each().count() > 1 => Ok(()),
         Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
-            let reasons: Option<Vec<_>> = screen.each().map(|one| is_useless(model, one, action)).collect();
+            let reasons: Option<Vec<_>> = screen.each().map(|plan| is_useless(model, plan, action)).collect();
             reasons.into_iter().flatten().next().map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
         }
         Action::MoveUnitDown | Action::MoveUnitUp => check_move(screen, action),

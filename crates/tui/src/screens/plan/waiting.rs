@@ -24,8 +24,9 @@ pub(crate) struct EndedWatch {
 impl PlanState {
     /// Returns whether an unfinished change is all that blocks the plan.
     fn only_waits(&self) -> bool {
-        let mut errors = self.shown.plan.findings.iter().filter(|one| one.severity == Severity::Error).peekable();
-        errors.peek().is_some() && errors.all(|one| one.is(Code::ChangeUnfinished))
+        let mut errors =
+            self.shown.plan.findings.iter().filter(|finding| finding.severity == Severity::Error).peekable();
+        errors.peek().is_some() && errors.all(|finding| finding.is(Code::ChangeUnfinished))
     }
 
     /// Returns the plan as if it did not wait, so that its gates and remarks can be read meanwhile.
@@ -65,7 +66,7 @@ impl PlanState {
     /// Once the change has ended and the plan is made again, returns whether it may follow unasked, or why not.
     pub(crate) fn take_turn(&mut self, model: &Model) -> Option<Result<(), String>> {
         self.follows.as_ref()?;
-        let waits = self.shown.plan.findings.iter().any(|one| one.is(Code::ChangeUnfinished));
+        let waits = self.shown.plan.findings.iter().any(|finding| finding.is(Code::ChangeUnfinished));
         if waits || matches!(self.fresh, Freshness::Incomplete | Freshness::Checking) {
             return None;
         }
@@ -89,8 +90,8 @@ impl PlanState {
 /// Returns whether a plan's only warning is that the engine still monitors the change before it. Who ends the watch accepts that.
 fn only_warns_of_rollout(plan: &Plan, before: &Plan) -> bool {
     let was_changed = |name: &String| before.active().any(|(_, step)| step.name == *name);
-    let mut warnings = plan.findings.iter().filter(|one| one.severity == Severity::Warning);
-    warnings.all(|one| one.is(Code::RolloutActive) && one.services.iter().all(was_changed))
+    let mut warnings = plan.findings.iter().filter(|finding| finding.severity == Severity::Warning);
+    warnings.all(|finding| finding.is(Code::RolloutActive) && finding.services.iter().all(was_changed))
 }
 
 /// Returns whether a plan does or risks anything that the operator has not seen.

@@ -96,7 +96,7 @@ impl Screen for ReleasesState {
                 let mut lines = row.changes();
                 lines.push(String::new());
                 let specs = row.release.services.iter().map(|service| &service.spec);
-                lines.extend(specs.map(|spec| clean(&format!("{}  {}", spec.short_name, spec.places.image))));
+                lines.extend(specs.map(|spec| clean(&format!("{}  {}", spec.short_name, spec.editable_fields.image))));
                 return ActionOutcome::show(Some(TextDialog::new(format!("release {number}"), lines)));
             }
             _ => {

@@ -95,7 +95,7 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
     assert_eq!(*name, format!("storefront-{}", saved.plan.id));
     // A stale plan is not saved.
     let mut service = crate::fixture::bad_night(0).remove(0).service;
-    service.places.image = pinned(scenario::WRONG, '9');
+    service.editable_fields.image = pinned(scenario::WRONG, '9');
     send(
         &mut state,
         Msg::Observed {

@@ -350,7 +350,7 @@ fn a_pause_names_what_else_needs_attention() {
     assert!(text.contains("Continue with the next?") && !text.contains("Another tool changed"), "{text}");
     assert!(text.contains("storefront-n1-host-2 needs attention, as before the change."), "{text}");
     let crash = Some((TaskState::Failed, "task: non-zero exit (1)"));
-    let seen = edited(&state, |service| service.places.image = pinned(WRONG, '9'), crash);
+    let seen = edited(&state, |service| service.editable_fields.image = pinned(WRONG, '9'), crash);
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("storefront-n2-host-3 needs attention now."), "{text}");
@@ -533,7 +533,7 @@ fn a_finished_unit_that_was_reversed_is_named_before_its_change_is_resumed() {
     );
     let one = bad_night(0).into_iter().find(|one| one.service.name == "storefront-n1-host-1").unwrap();
     let mut service = one.service;
-    service.places.image = pinned(PG, '1');
+    service.editable_fields.image = pinned(PG, '1');
     service.updated = Some(state.model.now);
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
     let screen = lines_of(&state).join("\n");
@@ -547,7 +547,7 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     let before = plan.shown.clone();
     let mut service = bad_night(0).remove(0).service;
-    service.places.image = pinned(WRONG, '9');
+    service.editable_fields.image = pinned(WRONG, '9');
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert_eq!(plan.shown, before, "the plan on screen never changes by itself");

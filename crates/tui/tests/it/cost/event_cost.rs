@@ -63,7 +63,7 @@ fn a_thousand_events_keep_no_key_waiting() {
     let before = built(&state);
     let mut services: Vec<_> = state.model.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
     for service in &mut services {
-        service.places.image = "r.example/app:2".into();
+        service.editable_fields.image = "r.example/app:2".into();
     }
     let is_new = |row: &FleetRow| row.service().is_none_or(|row| row.image == "r.example/app:2");
     observe(&mut state, vec![Observation::Services(services)]);
@@ -86,7 +86,7 @@ fn a_key_waits_only_for_the_rows_that_it_shows() {
     let mut services: Vec<_> = state.model.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
     services.retain(|service| service.name.starts_with("s9"));
     for service in &mut services {
-        service.places.image = "r.example/app:2".into();
+        service.editable_fields.image = "r.example/app:2".into();
     }
     let msg = Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(services)] };
     let at = state.model.now;

@@ -35,7 +35,7 @@ fn pending(width: u16, height: u16) -> State {
         .fold(One::new("cache", "redis:8", 21).reserves(6), |one, at| one.up(&format!("wrk-{at:02}"), 9000));
     let api = One::new("shop_api", "reg.example.com/shop/api:2.8.1", 1).stack("shop").reserves(3).with(|one| {
         one.service.constraints = vec!["node.labels.zone==eu-1".into()];
-        one.service.places.platforms.value = Some(json!([{ "Architecture": "amd64", "OS": "linux" }]));
+        one.service.editable_fields.platforms.value = Some(json!([{ "Architecture": "amd64", "OS": "linux" }]));
         one.service.needs.ports = vec![Port { number: 8443, protocol: "tcp".into() }];
         one.service.needs.max_per_node = 1;
         one.service.running = Some(0);

@@ -231,7 +231,7 @@ mod tests {
         for (image, is_overwritten) in
             [("r/web:1", false), ("r/web:1@sha256:0b", false), ("r/web:0", false), ("r/web:2", true)]
         {
-            let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
+            let target = EditableFields { image: image.to_owned(), ..service.editable_fields.clone() };
             assert_eq!(owner(&GroupKey::of(&service), &service, &target).is_some(), is_overwritten, "{image}");
         }
     }
@@ -243,7 +243,7 @@ mod tests {
         let mut world = World::default();
         world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-        let (order, target) = (ReplacementOrder::StopFirst, &service.places);
+        let (order, target) = (ReplacementOrder::StopFirst, &service.editable_fields);
         let update =
             PlannedUpdate { service: &service, target, order, back: true, restarts: true, has_own_pace: false };
         let found = check(&update, &world, &world.loads());
@@ -267,7 +267,7 @@ mod tests {
             let mut world = World::default();
             world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: ended.collect() }, sample::NOW);
-            let (order, target) = (ReplacementOrder::StopFirst, &service.places);
+            let (order, target) = (ReplacementOrder::StopFirst, &service.editable_fields);
             let update =
                 PlannedUpdate { service: &service, target, order, back: false, restarts: true, has_own_pace: false };
             let found = check(&update, &world, &world.loads());

@@ -101,7 +101,7 @@ pub(super) fn is_due_again(input: &Inputs<'_>, service: &Service) -> bool {
 }
 
 pub(super) fn run_again(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
-    let target = service.places.with_restart();
+    let target = service.editable_fields.with_restart();
     let mut image = image_step(input, service, &target);
     image.credentials = if proposed.has_login { CredentialOrigin::Operator } else { CredentialOrigin::Stored };
     let effect = TaskImpact { starts: wanted_tasks(input, service), ..TaskImpact::default() };

@@ -63,7 +63,7 @@ pub(super) fn add_restarts(
     let wanted = placement(&proposed.content.template);
     let placed_otherwise = input.world.tasks(&service.id).iter().filter(|task| {
         let has_other_rules = task.parts.as_ref().is_some_and(|own| placement(own) != wanted);
-        task.is_up() && (has_other_rules || task.places.platforms != proposed.after.places.platforms)
+        task.is_up() && (has_other_rules || task.editable_fields.platforms != proposed.after.editable_fields.platforms)
     });
     let more = (placed_otherwise.count() as u64).saturating_sub(effect.restarts + effect.ends);
     TaskImpact {

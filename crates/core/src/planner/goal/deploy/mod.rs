@@ -151,7 +151,8 @@ fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &Propos
             format!("end that first: `pinnace rollback {}`", quoted(&after.name)),
         ),
         Some(service)
-            if service.has_scheduler() || (&service.rest, &service.places) == (&before.rest, &before.places) =>
+            if service.has_scheduler()
+                || (&service.rest, &service.editable_fields) == (&before.rest, &before.editable_fields) =>
         {
             return Some(service);
         }
@@ -189,7 +190,7 @@ fn push_rewrite(
             _ => credentials(input, draft, service, after.image()),
         },
         rewrite: Some(Box::new(Rewrite { origin_worked, ..rewrite.clone() })),
-        ..image_step(input, service, &EditableFields { update: None, ..after.places.clone() })
+        ..image_step(input, service, &EditableFields { update: None, ..after.editable_fields.clone() })
     };
     image.fared.is_job = workload == Workload::Job;
     let mounts = || rewrite.changes.iter().filter(|change| change.key.path == MOUNTS);
@@ -221,7 +222,7 @@ fn push_rewrite(
         image.engine_rolls_back = false;
     }
     draft.projected.insert(service.id.clone(), result);
-    draft.targets.insert(service.id.clone(), after.places.clone());
+    draft.targets.insert(service.id.clone(), after.editable_fields.clone());
     let mut step = Step { effect, ..service_step(world, service, StepAction::Update, StepKind::Image(image)) };
     step.expects.was_failing = input.deploys_file()
         && workload == Workload::Server
@@ -271,8 +272,10 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
 /// Lets the pins in force name the file's images. It makes none that nobody asked for.
 pub(super) fn pin_file_images(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     let doc = &input.pins;
-    let mut edits: Vec<_> =
-        draft.proposed(input).filter_map(|one| following_pin(input, doc, &one.after, one.named_image())).collect();
+    let mut edits: Vec<_> = draft
+        .proposed(input)
+        .filter_map(|proposed| following_pin(input, doc, &proposed.after, proposed.named_image()))
+        .collect();
     for service in removed(input, proposal) {
         let keys = [member_of(service), service.name.clone()].map(PinScope::Service);
         edits.extend(keys.into_iter().filter(|key| doc.pins.contains_key(key)).map(|key| (key, None)));

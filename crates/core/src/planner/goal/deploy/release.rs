@@ -147,7 +147,7 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
 fn newer_data(input: &Inputs<'_>, service: &Service) -> Option<Finding> {
     let is_removed = !input.world.services.contains_key(&service.id);
     let (_, last) = input.world.releases(input.group).passed(&service.name).next().filter(|_| is_removed)?;
-    let removed = Service { places: last.spec.places.clone(), ..service.clone() };
+    let removed = Service { editable_fields: last.spec.editable_fields.clone(), ..service.clone() };
     let image = ImageRef::parse(service.image()).ok()?;
     let case = input.image_case(&removed, &image, ImageCheckReason::Back);
     Some(data_step::check(&case, &removed)?.about(&[service], input.world))
@@ -159,7 +159,7 @@ fn jobs_since(input: &Inputs<'_>, draft: &mut Draft<'_>, release: &Release) -> V
     for later in input.world.releases(input.group).kept.iter().filter(|later| later.number > release.number) {
         for job in later.services.iter().filter(|service| service.workload == Workload::Job) {
             if release.standing_of(&job.spec).is_none() {
-                runs.push((later.stored, format!("{} {}", job.spec.name, short(&job.spec.places.image))));
+                runs.push((later.stored, format!("{} {}", job.spec.name, short(&job.spec.editable_fields.image))));
             }
         }
     }

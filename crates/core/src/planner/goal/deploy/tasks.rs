@@ -10,7 +10,10 @@ use crate::swarm::{Service, ServiceMode, TaskState, admits, candidates};
 /// Returns the hosts on which a global service has a task.
 fn hosts_of_global<'a>(input: &Inputs<'a>, service: &Service) -> BTreeSet<&'a str> {
     let nodes = candidates(service, input.world.nodes.values()).into_iter();
-    nodes.filter(|node| node.takes_tasks() && admits(&service.places, node)).map(|node| node.id.as_str()).collect()
+    nodes
+        .filter(|node| node.takes_tasks() && admits(&service.editable_fields, node))
+        .map(|node| node.id.as_str())
+        .collect()
 }
 
 pub(crate) fn wanted_tasks(input: &Inputs<'_>, service: &Service) -> u64 {
@@ -37,9 +40,9 @@ pub(crate) fn effect_of(input: &Inputs<'_>, service: &Service, after: &Service, 
         || (service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end());
     let restarts = match replaces {
         Replaced::ForPorts => kept,
-        Replaced::ForTemplate => kept.saturating_sub(effect(after, &after.places, tasks).stays),
+        Replaced::ForTemplate => kept.saturating_sub(effect(after, &after.editable_fields, tasks).stays),
         // Any update continues a rollout.
-        _ if is_rolling => kept.saturating_sub(effect(service, &service.places, tasks).stays),
+        _ if is_rolling => kept.saturating_sub(effect(service, &service.editable_fields, tasks).stays),
         Replaced::Misplaced if !is_global => {
             let nodes = candidates(after, input.world.nodes.values());
             let wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running);

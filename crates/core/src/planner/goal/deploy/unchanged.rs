@@ -78,7 +78,7 @@ fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
     else {
         return false;
     };
-    let began = input.world.health(&service.id).and_then(|health| health.since.filter(|_| !health.since_is_least));
+    let began = input.world.health(&service.id).and_then(|health| health.since.filter(|_| !health.since_or_earlier));
     last.step.watches_client()
         && last.state != StepState::Done
         && began <= last.entry.slot.written.map(|end| end.after(USUAL_START))

@@ -96,10 +96,9 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
             _ => step.note(Note::SettingRestored(field_word(&setting.path).to_owned())),
         }
     }
-    let is_back = way
-        .revision
-        .as_ref()
-        .is_some_and(|one| one.source == CandidateSource::Now && one.is(service.image(), &rewrite.from.revision));
+    let is_back = way.revision.as_ref().is_some_and(|revision| {
+        revision.source == CandidateSource::Now && revision.is(service.image(), &rewrite.from.revision)
+    });
     if is_back && rewrite.replaces != Replaced::None {
         return;
     }
@@ -125,7 +124,9 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
 /// Lets the last step restore the label in which a stack names the image, if it goes back to a release.
 pub(crate) fn restore_stack_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let mut released = input.world.releases(input.group).worked(&service.name);
-    let Some((_, spec)) = released.find(|(_, spec)| spec.places.image == way.places.image) else { return };
+    let Some((_, spec)) = released.find(|(_, spec)| spec.editable_fields.image == way.editable_fields.image) else {
+        return;
+    };
     let Some((earlier, present)) = spec.stack_image.as_deref().zip(service.label(STACK_IMAGE)) else { return };
     if earlier != present
         && !input.options.rollback.image_only
@@ -148,13 +149,13 @@ fn can_restore(service: &Service, step: &Step, setting: &SpecEdit) -> bool {
         UPDATE_POLICY => {
             let update = Some(SpecField { path: setting.path.clone(), value: setting.before.clone(), alone: false });
             // An earlier policy does not come back if it would let two tasks clash.
-            if has_start_first(&EditableFields { update, ..service.places.clone() }) == Some(true)
+            if has_start_first(&EditableFields { update, ..service.editable_fields.clone() }) == Some(true)
                 && !service.policy.start_first
                 && forbids_start_first(service).is_some()
             {
                 return false;
             }
-            service.places.update.as_ref().and_then(|policy| policy.value.clone())
+            service.editable_fields.update.as_ref().and_then(|policy| policy.value.clone())
         }
         _ => return false,
     };

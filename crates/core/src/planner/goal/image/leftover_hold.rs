@@ -17,8 +17,8 @@ pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scop
     let world = input.world;
     let (held, others): (Vec<&Service>, Vec<&Service>) = input
         .members_in(scope)
-        .partition(|one| world.state(&one.id) == HealthState::HeldLong && world.has_leftover_hold(one));
-    if held.is_empty() || others.iter().any(|one| has_own_trouble(world, one)) {
+        .partition(|member| world.state(&member.id) == HealthState::HeldLong && world.has_leftover_hold(member));
+    if held.is_empty() || others.iter().any(|member| has_own_trouble(world, member)) {
         return false;
     }
     for service in held {
@@ -46,7 +46,7 @@ pub(crate) fn without_leftover_hold(
     };
     let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
     let waiting = effect(service, target, input.world.tasks(&service.id)).restarts;
-    draft.findings.push(if *target == service.places && waiting > 0 {
+    draft.findings.push(if *target == service.editable_fields && waiting > 0 {
         let message = format!("{message}, and the stalled rollout continues");
         about(service, Severity::Warning, Code::LeftoverHold, message)
             .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
@@ -60,6 +60,6 @@ pub(crate) fn without_leftover_hold(
         monitor: number("Monitor").map_or(UpdatePolicy::default().monitor, Duration::from_nanos),
         ..service.policy.clone()
     };
-    let update = service.places.update.clone().map(|field| SpecField { value, ..field });
+    let update = service.editable_fields.update.clone().map(|field| SpecField { value, ..field });
     Some((EditableFields { update, ..target.clone() }, policy))
 }

@@ -28,7 +28,7 @@ use crate::swarm::{
 
 /// Adds a step that leaves the spec as it is.
 pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, action: StepAction, why: Vec<Note>) {
-    push_step(input, draft, service, &service.places, action, why, None);
+    push_step(input, draft, service, &service.editable_fields, action, why, None);
 }
 
 /// Adds a step. Its notes, and its findings about nodes and policy, are added once all steps are known.
@@ -47,8 +47,8 @@ pub(crate) fn push_step(
     if let Some((_, policy)) = &freed {
         result.get_or_insert_with(|| service.clone()).policy = policy.clone();
     }
-    let moves =
-        !edits(&service.places, target).is_empty() || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
+    let moves = !edits(&service.editable_fields, target).is_empty()
+        || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
     let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
     let replaced = if action.is_active() { replaced(input, service, target) } else { target.clone() };
     let credentials =
@@ -156,8 +156,8 @@ fn lands(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &s
     let nodes = if draft.steps.len() < 10 {
         landings(input.world, input.group, service, image)
     } else {
-        let places = input.image_places.get_or_init(|| crate::history::ImagePlaces::of(input.world, input.group));
-        places.landings(input.world, service, image)
+        let image_places = input.image_places.get_or_init(|| crate::history::ImagePlaces::of(input.world, input.group));
+        image_places.landings(input.world, service, image)
     };
     if image != service.image() && nodes.iter().any(|node| node.until.is_some() && node.node == input.world.engine.host)
     {
@@ -173,7 +173,7 @@ fn replaced(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> E
     }
     // An earlier policy does not come back if it would let two tasks clash.
     let clashes = has_start_first(target) == Some(true) && forbids_start_first(service).is_some();
-    let own = if input.world.has_leftover_hold(service) { target } else { &service.places };
+    let own = if input.world.has_leftover_hold(service) { target } else { &service.editable_fields };
     let present = EditableFields { update: own.update.clone(), ..target.clone() };
     match input.switches_to_stop_first(service) {
         true => with_order(&present, "stop-first"),
@@ -253,7 +253,7 @@ pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task])
 pub(crate) struct ChosenParts {
     pub parts: StepParts,
     /// The image, the platforms and the force counter that it gets.
-    pub places: EditableFields,
+    pub editable_fields: EditableFields,
     /// The service with the template that it gets, as far as checks and notes look at it.
     pub result: Service,
 }

@@ -25,7 +25,7 @@ pub(crate) fn update(
     draft.want_all(input, Rebuilt::queries(service, world, facts));
     let Some(rebuilt) = Rebuilt::of(service, world, facts) else { return false };
     if rebuilt.is_new_to(service) {
-        let target = with_image(&service.places, rebuilt.id.as_str(), None);
+        let target = with_image(&service.editable_fields, rebuilt.id.as_str(), None);
         push_step(input, draft, service, &target, StepAction::Update, vec![reason.clone()], None);
         mark_last_step(input, draft, &rebuilt);
     } else {
@@ -47,7 +47,7 @@ pub(crate) fn restart(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Servi
         draft.findings.push(finding.hint("take the later build with `--newest`"));
         return false;
     }
-    let target = with_image(&service.places, id.as_str(), None);
+    let target = with_image(&service.editable_fields, id.as_str(), None);
     push_step(
         input,
         draft,

@@ -61,8 +61,8 @@ fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, t
         return;
     }
     draft.want_history(input, service);
-    let placed = world.tasks(&service.id).iter().filter(|one| one.slot == task.slot && one.node.is_some());
-    let Some(last) = placed.max_by_key(|one| one.created).and_then(|one| one.node.as_ref()) else { return };
+    let placed = world.tasks(&service.id).iter().filter(|other| other.slot == task.slot && other.node.is_some());
+    let Some(last) = placed.max_by_key(|other| other.created).and_then(|other| other.node.as_ref()) else { return };
     // A machine that joined again has another id, and the same disk.
     let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
     if host != node.hostname {
@@ -90,7 +90,7 @@ fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
     let loads = NodeLoads::new(fitting().map(|service| (service, world.tasks(&service.id))));
     let mut waiting: Vec<(&Service, Option<u64>)> = Vec::new();
     for service in fitting().filter(|service| !satisfies(node, service)) {
-        if loads.refusal(labelled, service, &service.places, OwnTasks::Stay).is_some() {
+        if loads.refusal(labelled, service, &service.editable_fields, OwnTasks::Stay).is_some() {
             continue;
         }
         if matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob) {

@@ -201,7 +201,7 @@ fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
             let mut tasks = input.world.tasks(&service.id).iter();
             tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
         };
-        if starts && loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none() {
+        if starts && loads.refusal(&active, service, &service.editable_fields, OwnTasks::Stay).is_none() {
             names.push(clean(&service.name));
         }
     }
@@ -234,7 +234,7 @@ fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     let mut notes = vec![Note::CountedTasks { tasks, services }];
     let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
     let data: Vec<String> =
-        data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
+        data.map(|service| clean(&format!("{} of {}", service.needs.local_data.join(", "), service.name))).collect();
     if !data.is_empty() {
         notes.push(Note::DataStays(data));
     }
@@ -329,7 +329,7 @@ mod tests {
             (service("crashing", 1, |one| one.constraints = vec!["node.hostname==a".into()]), &["a"]),
             (service("big", 1, heavy), &["a"]),
             (service("also-big", 2, heavy), &["a", "b"]),
-            (service("rolling", 2, |one| one.places.image = "r/a:2".into()), &["a", "b"]),
+            (service("rolling", 2, |one| one.editable_fields.image = "r/a:2".into()), &["a", "b"]),
         ];
         let mut world = world(&services);
         let named = |name: &str| &services.iter().find(|(service, _)| service.name == name).unwrap().0;

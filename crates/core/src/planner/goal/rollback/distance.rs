@@ -48,8 +48,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     }
     let past = input.past(service);
     let Some(deploy) = skipped(&past, way) else { return };
-    let has_target_image = is_named(deploy.image, &way.places.image);
-    let name = clean(&apart(deploy.image, &way.places.image).0);
+    let has_target_image = is_named(deploy.image, &way.editable_fields.image);
+    let name = clean(&apart(deploy.image, &way.editable_fields.image).0);
     let choose = |how: String| "if it did, choose it with " + Control::Candidates.or(how);
     let (what, hint) = match revision_of(&past, deploy).filter(|_| deploy.is_previous_spec()) {
         Some(previous) if has_target_image => {

@@ -46,7 +46,7 @@ type Targets = Vec<(Service, RollbackTarget)>;
 fn built_again(service: &Service) -> Option<Finding> {
     let image = ImageRef::parse(service.image()).ok().filter(|image| image.digest.is_none() && !image.is_id())?;
     let previous = service.previous.as_ref()?;
-    if previous.image != image.text || previous.force_count() == service.places.force_count() {
+    if previous.image != image.text || previous.force_count() == service.editable_fields.force_count() {
         return None;
     }
     let message = format!(
@@ -107,7 +107,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         if leave_out(input, draft, service) {
             continue;
         }
-        if to.is_none() && way.places.image != service.image() {
+        if to.is_none() && way.editable_fields.image != service.image() {
             draft.wants.extend(way.digest_queries(input.world, input.facts, service));
         }
         if to.is_none() {
@@ -175,7 +175,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
         ([only], []) => vec![only],
         _ => edited
             .filter_map(|name| world.service_named(name))
-            .filter(|one| !is_spared(input, draft, scope, one))
+            .filter(|service| !is_spared(input, draft, scope, service))
             .collect(),
     };
     let mut offer = None;
@@ -185,8 +185,9 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             continue;
         }
         draft.want_history(input, service);
-        let places = service.places.clone();
-        let way = RollbackTarget { places, source: CandidateSource::Now, undoes: None, at: None, revision: None };
+        let editable_fields = service.editable_fields.clone();
+        let way =
+            RollbackTarget { editable_fields, source: CandidateSource::Now, undoes: None, at: None, revision: None };
         if let Some(chosen) = choose_parts(input, draft, service, &way) {
             let image_only = input.options.rollback.image_only;
             let how = if image_only {
@@ -197,7 +198,15 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             offer = Some(Hint::from(chosen.parts.describe(false)) + " changed: " + how + " takes that back");
             restores |= chosen.parts.restore.is_some();
             let reasons = stays(&chosen.parts).into_iter().collect();
-            push_step(input, draft, service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
+            push_step(
+                input,
+                draft,
+                service,
+                &chosen.editable_fields.clone(),
+                StepAction::Rollback,
+                reasons,
+                Some(chosen),
+            );
             if let Some(before) = before_last_edit(&input.past(service)) {
                 distance::tell_age(input, draft, service, &(&before).into());
             }
@@ -243,27 +252,28 @@ fn join_failing(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let chosen = choose_parts(input, draft, service, way);
-    let mut places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
-    let past = evidence(input.world, service, &places.image);
+    let mut editable_fields = chosen.as_ref().map_or(&way.editable_fields, |chosen| &chosen.editable_fields).clone();
+    let past = evidence(input.world, service, &editable_fields.image);
     let mut reasons = vec![Note::RollbackTarget(way.describe(&past, input.history))];
-    let Ok(image) = ImageRef::parse(&places.image) else {
+    let Ok(image) = ImageRef::parse(&editable_fields.image) else {
         return keep(input, draft, service, StepAction::Blocked, reasons);
     };
     let unknown = past.verdict == RunVerdict::NotKnown;
     // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
     let is_update =
         way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));
-    let keeps_image = chosen.is_some() && places.image == service.image();
+    let keeps_image = chosen.is_some() && editable_fields.image == service.image();
     // The image has to fit the nodes that the service may use afterwards, and the data that it has now.
-    let placed = chosen.as_ref().map(|one| Service { constraints: one.result.constraints.clone(), ..service.clone() });
+    let placed =
+        chosen.as_ref().map(|chosen| Service { constraints: chosen.result.constraints.clone(), ..service.clone() });
     if !keeps_image {
         check_image(input, draft, placed.as_ref().unwrap_or(service), way, &image);
     }
     if let Some(rollback) = DockerRollback::of(input.world, input.group, service)
-        && way
-            .revision
-            .as_ref()
-            .map_or_else(|| rollback.image.is_some_and(|out| same(out, &places.image)), |one| one.is_rolled_back)
+        && way.revision.as_ref().map_or_else(
+            || rollback.image.is_some_and(|out| same(out, &editable_fields.image)),
+            |revision| revision.is_rolled_back,
+        )
     {
         let message = format!("{}, and this plan brings that back", rollback.describe());
         let finding = about(service, Severity::Warning, Code::FailedHere, message);
@@ -287,16 +297,16 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         }
     }
     let action = if is_update { StepAction::Update } else { StepAction::Rollback };
-    if !keeps_image && let Some(id) = rebuilt::earlier_build(input, draft, service, &places.image) {
-        places.image = id;
+    if !keeps_image && let Some(id) = rebuilt::earlier_build(input, draft, service, &editable_fields.image) {
+        editable_fields.image = id;
     }
-    push_step(input, draft, service, &places, action, reasons, chosen);
+    push_step(input, draft, service, &editable_fields, action, reasons, chosen);
     restore_settings(input, draft, service, way);
     restore_stack_image(input, draft, service, way);
     distance::tell_age(input, draft, service, way);
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
-        let undoes_image = !keeps_image && undoes_rollback(input.world, service, &places.image);
+        let undoes_image = !keeps_image && undoes_rollback(input.world, service, &editable_fields.image);
         // The change that is named was a rollback if it restored a revision.
         let of_change = way.undoes.as_ref().and_then(|change| input.plan_of(change));
         let undone = of_change.and_then(|plan| plan.image_update(&service.id)).map(|placed| placed.image);

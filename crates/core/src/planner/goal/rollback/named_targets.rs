@@ -113,7 +113,7 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     for service in in_scope(input, scope) {
         draft.wants.extend(past_queries(input.world, input.group, &service));
         match find_image(input, draft, &service, text) {
-            Ok(Some(way)) if same(&way.places.image, service.image()) => is_present = true,
+            Ok(Some(way)) if same(&way.editable_fields.image, service.image()) => is_present = true,
             Ok(Some(way)) => ways.push((service, way)),
             Ok(None) => {
                 draft.wants.extend(tags_to_read(input, &service, text));
@@ -148,18 +148,25 @@ fn find_image(
     text: &str,
 ) -> Result<Option<RollbackTarget>, Vec<String>> {
     let all = earlier(input.world, service, input.facts, input.now);
-    let target = |one: &RollbackCandidate| RollbackTarget::of_image(one.places.clone(), one.source.clone(), one.last);
+    let target = |candidate: &RollbackCandidate| {
+        RollbackTarget::of_image(candidate.editable_fields.clone(), candidate.source.clone(), candidate.last)
+    };
     let (name, typed) = text.rsplit_once(':').unwrap_or(("", text));
     if text.contains('@') || !may_be_shortened(typed) {
-        return Ok(all.iter().find(|one| one.is_meant(text)).map(target));
+        return Ok(all.iter().find(|candidate| candidate.is_meant(text)).map(target));
     }
 
-    let had: Vec<&RollbackCandidate> = all.iter().filter(|one| one.source != CandidateSource::Registry).collect();
-    let tag_of = |one: &RollbackCandidate| ImageRef::parse(&one.places.image).ok().and_then(|image| image.tag);
-    let meant: Vec<&RollbackCandidate> = had.iter().copied().filter(|one| one.is_meant(text)).collect();
-    let tags: Vec<String> = meant.iter().filter_map(|one| tag_of(one)).collect();
+    let had: Vec<&RollbackCandidate> =
+        all.iter().filter(|candidate| candidate.source != CandidateSource::Registry).collect();
+    let tag_of = |candidate: &RollbackCandidate| {
+        ImageRef::parse(&candidate.editable_fields.image).ok().and_then(|image| image.tag)
+    };
+    let meant: Vec<&RollbackCandidate> = had.iter().copied().filter(|candidate| candidate.is_meant(text)).collect();
+    let tags: Vec<String> = meant.iter().filter_map(|candidate| tag_of(candidate)).collect();
     match TypedTag::read(typed, tags.iter().map(String::as_str), None) {
-        TypedTag::Is(tag) => return Ok(meant.into_iter().find(|one| tag_of(one).as_ref() == Some(&tag)).map(target)),
+        TypedTag::Is(tag) => {
+            return Ok(meant.into_iter().find(|candidate| tag_of(candidate).as_ref() == Some(&tag)).map(target));
+        }
         TypedTag::Ambiguous(tags) => return Err(tags),
         // The text is a digest.
         _ if !meant.is_empty() => return Ok(Some(target(meant[0]))),
@@ -167,14 +174,18 @@ fn find_image(
     }
 
     // Under a moving tag, only its labels name the commit of a build.
-    let builds = builds_apart(had.iter().map(|one| one.places.image.as_str()), input.facts);
-    if let Some(one) = had.iter().find(|one| one.build(&builds).is_some_and(|build| build.is_of_commit(text))) {
+    let builds = builds_apart(had.iter().map(|candidate| candidate.editable_fields.image.as_str()), input.facts);
+    if let Some(one) =
+        had.iter().find(|candidate| candidate.build(&builds).is_some_and(|build| build.is_of_commit(text)))
+    {
         return Ok(Some(target(one)));
     }
     draft.want(input, FactQuery::Image(service.image().to_owned()));
-    for one in had.iter().filter(|one| one.digest.is_some() && tag_of(one).is_none_or(|tag| commit_in(&tag).is_none()))
+    for one in had
+        .iter()
+        .filter(|candidate| candidate.digest.is_some() && tag_of(candidate).is_none_or(|tag| commit_in(&tag).is_none()))
     {
-        draft.want_all(input, Build::queries([one.places.image.as_str()], input.facts));
+        draft.want_all(input, Build::queries([one.editable_fields.image.as_str()], input.facts));
     }
 
     let Some(runs) =
@@ -188,7 +199,7 @@ fn find_image(
         }
         TypedTag::Unsure(tag) => Err(vec![tag]),
         TypedTag::Ambiguous(tags) => Err(tags),
-        _ => Ok(all.iter().find(|one| one.is_meant(text)).map(target)),
+        _ => Ok(all.iter().find(|candidate| candidate.is_meant(text)).map(target)),
     }
 }
 
@@ -197,8 +208,8 @@ fn listed_target(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, t
     draft.want(input, FactQuery::Image(text.to_owned()));
     let fact = Some(input.facts.image(text)).filter(|fact| fact.answered())?.known();
     let image = fact.map_or_else(|| text.to_owned(), |fact| format!("{text}@{}", fact.digest));
-    let places = with_image(&service.places, &image, fact.and_then(|fact| fact.platforms.as_deref()));
-    Some(RollbackTarget::of_image(places, CandidateSource::Registry, None))
+    let editable_fields = with_image(&service.editable_fields, &image, fact.and_then(|fact| fact.platforms.as_deref()));
+    Some(RollbackTarget::of_image(editable_fields, CandidateSource::Registry, None))
 }
 
 /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.

@@ -31,7 +31,7 @@ pub(crate) fn choose_parts(
     let present = all.first()?;
     let source = &match &way.revision {
         Some(revision) => (**revision).clone(),
-        None => offered_with_last_edit(input, service, &all, &way.places.image)?,
+        None => offered_with_last_edit(input, service, &all, &way.editable_fields.image)?,
     };
     let is_whole = way.revision.is_some() && !input.options.rollback.image_only;
     let differences = present.differences(source);
@@ -41,8 +41,8 @@ pub(crate) fn choose_parts(
         return None;
     }
     let mut list = Vec::new();
-    if service.image() != way.places.image {
-        let (from, to) = apart(service.image(), &way.places.image);
+    if service.image() != way.editable_fields.image {
+        let (from, to) = apart(service.image(), &way.editable_fields.image);
         let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
         let detail = clean(&format!("{from} → {to}"));
         let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
@@ -68,36 +68,38 @@ pub(crate) fn choose_parts(
         list.push(part);
     }
     let is_taken = |key: &PartKey| list.iter().any(|part| part.key == *key && part.is_taken);
-    let taken: Vec<PartDifference<'_>> = differences.iter().copied().filter(|one| is_taken(one.key)).collect();
-    let image = if takes_image { &way.places.image } else { service.image() };
-    let has_template = differences.iter().all(|one| !one.key.is_in_template() || is_taken(one.key));
+    let taken: Vec<PartDifference<'_>> =
+        differences.iter().copied().filter(|difference| is_taken(difference.key)).collect();
+    let image = if takes_image { &way.editable_fields.image } else { service.image() };
+    let has_template =
+        differences.iter().all(|difference| !difference.key.is_in_template() || is_taken(difference.key));
     let restores = !taken.is_empty() || (keeps_tasks && has_template && takes_image);
-    let places = match (restores && has_template && same(image, &source.places.image), takes_image) {
-        (true, _) => EditableFields { update: way.places.update.clone(), ..source.places.clone() },
-        (false, true) => way.places.clone(),
-        (false, false) => service.places.clone(),
+    let editable_fields = match (restores && has_template && same(image, &source.editable_fields.image), takes_image) {
+        (true, _) => EditableFields { update: way.editable_fields.update.clone(), ..source.editable_fields.clone() },
+        (false, true) => way.editable_fields.clone(),
+        (false, false) => service.editable_fields.clone(),
     };
-    let with_outer = taken.iter().any(|one| !one.key.is_in_template());
+    let with_outer = taken.iter().any(|difference| !difference.key.is_in_template());
     let to = mixed(present, &taken, has_template.then_some(&source.text), with_outer);
     let restore = restores.then(|| Restore {
-        from: end(present.copy(with_outer), &service.places),
-        to: end(to.clone(), &places),
+        from: end(present.copy(with_outer), &service.editable_fields),
+        to: end(to.clone(), &editable_fields),
         origin_failed: present.verdict != RunVerdict::Ran && is_failing(input.world, service, present),
     });
-    let is_source = taken.len() == differences.len() && same(image, &source.places.image);
-    let keeps_ports = differences.iter().any(|one| one.key.path == PORTS && !is_taken(one.key));
+    let is_source = taken.len() == differences.len() && same(image, &source.editable_fields.image);
+    let keeps_ports = differences.iter().any(|difference| difference.key.path == PORTS && !is_taken(difference.key));
     // A task does not show which ports and labels it ran with.
     let template_only = SpecCopy { outer: None, ..to.clone() };
     let is_result =
         |revision: &Revision| revision.is(image, if revision.outer.is_some() { &to } else { &template_only });
-    let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && is_result(one));
+    let has_run = !keeps_ports && all.iter().any(|revision| revision.verdict == RunVerdict::Ran && is_result(revision));
     let found_in = source.source.label().to_owned();
     let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
     check_parts(input, draft, service, &parts, &lost, is_source || has_run);
     let template = mixed_parts(&present.template.parts, &taken, true);
     draft.findings.extend(old_passwords::check(input, service, Some(way), &present.template.parts, &template));
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
-    Some(ChosenParts { parts, places, result })
+    Some(ChosenParts { parts, editable_fields, result })
 }
 
 /// Returns the revision whose parts a rollback to an image offers. One from a task gets the ports and labels from before the last edit.
@@ -210,15 +212,17 @@ pub(crate) fn check_choices(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-fn end(copy: SpecCopy, places: &EditableFields) -> RestoreEnd {
-    let platforms = if places.platforms.path == PLACEMENT { None } else { places.platforms.value.clone() };
-    RestoreEnd { copy, platforms, force: places.force.value.clone() }
+fn end(copy: SpecCopy, editable_fields: &EditableFields) -> RestoreEnd {
+    let platforms =
+        if editable_fields.platforms.path == PLACEMENT { None } else { editable_fields.platforms.value.clone() };
+    RestoreEnd { copy, platforms, force: editable_fields.force.value.clone() }
 }
 
 /// Returns the parts of a template, or those beside it, with some replaced.
 fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool) -> Vec<SpecPart> {
-    let kept = own.iter().filter(|part| taken.iter().all(|one| *one.key != part.key));
-    let restored = taken.iter().filter_map(|one| one.to).filter(|part| part.key.is_in_template() == in_template);
+    let kept = own.iter().filter(|part| taken.iter().all(|difference| *difference.key != part.key));
+    let restored =
+        taken.iter().filter_map(|difference| difference.to).filter(|part| part.key.is_in_template() == in_template);
     let mut parts: Vec<SpecPart> = kept.chain(restored).cloned().collect();
     parts.sort_by(|part, other| part.key.cmp(&other.key));
     parts
@@ -239,7 +243,7 @@ fn projected(
     taken: &[PartDifference<'_>],
     text: Option<UntouchedHash>,
 ) -> Service {
-    let takes = |end: &str| taken.iter().any(|one| one.key.path.ends_with(end));
+    let takes = |end: &str| taken.iter().any(|difference| difference.key.path.ends_with(end));
     let (mut result, earlier) = (service.clone(), &source.template.rules);
     result.template = text.unwrap_or_else(|| UntouchedHash(String::new()));
     if takes("/Constraints") {
@@ -264,15 +268,16 @@ fn projected(
     {
         result.needs.ports.clone_from(&outer.host_ports);
     }
-    let replaced = || taken.iter().filter_map(|one| one.from).flat_map(|part| &part.references);
-    let is_replaced = |kept: &str| replaced().any(|one| matches!(one, PartReference::File { id, .. } if id == kept));
+    let replaced = || taken.iter().filter_map(|difference| difference.from).flat_map(|part| &part.references);
+    let is_replaced =
+        |kept: &str| replaced().any(|reference| matches!(reference, PartReference::File { id, .. } if id == kept));
     result.names.references.retain(|reference| !is_replaced(&reference.id));
     result
 }
 
 /// Returns whether a rollback goes to the engine's previous spec only because nothing that is proven has a copy.
 pub(crate) fn is_last_resort(way: &RollbackTarget) -> bool {
-    way.revision
-        .as_ref()
-        .is_some_and(|one| one.verdict == RunVerdict::NotKnown && one.source == CandidateSource::EnginePrevious)
+    way.revision.as_ref().is_some_and(|revision| {
+        revision.verdict == RunVerdict::NotKnown && revision.source == CandidateSource::EnginePrevious
+    })
 }

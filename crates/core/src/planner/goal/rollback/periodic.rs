@@ -33,7 +33,7 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
         return None;
     }
     let earlier = *past.images().get(1)?;
-    let revision = before_last_deploy(&past).filter(|revision| revision.places.image == earlier.image);
+    let revision = before_last_deploy(&past).filter(|revision| revision.editable_fields.image == earlier.image);
     let target = revision.as_ref().map_or_else(|| past.image_target(earlier), RollbackTarget::from);
     (!failed_here(input.world, service, earlier.image)).then_some(target)
 }

@@ -35,8 +35,10 @@ pub(crate) fn pins_back(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &[(Serv
     let edits = restored.iter().map(|(key, image)| (key.clone(), image.as_deref())).collect();
     pins::edit_as_read(&mut text, &doc, edits);
     let doc = pins::read(&text);
-    let edits =
-        ways.iter().filter_map(|(service, way)| following_pin(input, &doc, service, &way.places.image)).collect();
+    let edits = ways
+        .iter()
+        .filter_map(|(service, way)| following_pin(input, &doc, service, &way.editable_fields.image))
+        .collect();
     pins::edit_as_read(&mut text, &doc, edits);
     if pins::read(&text).pins != input.pins.pins {
         draft.pins_after = Some(text);

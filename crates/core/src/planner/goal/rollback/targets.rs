@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::{Targets, edits, in_scope, periodic};
-use crate::diagnosis::cause::{fails_although_running, is_innocent, root_to_mend, way_back};
+use crate::diagnosis::cause::{fails_although_running, is_innocent, root_cause, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
     RollbackTarget, StackDeploy, TargetSearch, Together, before_last_change, before_last_deploy, earlier_image,
@@ -185,10 +185,10 @@ fn of_failing_or_newest(
     let is_decided = if is_alone || input.group.kind == GroupKind::Database {
         restores
     } else {
-        services.iter().any(|one| fails(&one))
+        services.iter().any(|service| fails(&service))
     };
     if !is_decided {
-        if is_whole_stack(input, scope) && !services.iter().any(|one| has_own_trouble(world, one)) {
+        if is_whole_stack(input, scope) && !services.iter().any(|service| has_own_trouble(world, service)) {
             return before_newest_deploy(input, draft, dead_ends);
         }
         return immediately_before(input, draft, scope, services, dead_ends);
@@ -289,7 +289,7 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
     }
     if deploy.change.is_none() {
         let others: Vec<&Service> =
-            input.members().filter(|one| ways.iter().all(|(going, _)| going.id != one.id)).collect();
+            input.members().filter(|service| ways.iter().all(|(going, _)| going.id != service.id)).collect();
         add_same_deploy(input, draft, &others, &mut ways);
     }
     ways
@@ -325,12 +325,12 @@ fn with_its_database(
             if present
                 .differences(before)
                 .iter()
-                .any(|edit| undone.iter().any(|one| one.key == edit.key && one.from == edit.from))
+                .any(|edit| undone.iter().any(|difference| difference.key == edit.key && difference.from == edit.from))
             {
                 return Some(before.into());
             }
         }
-        if other.image() == service.image() && way.places.image != other.image() {
+        if other.image() == service.image() && way.editable_fields.image != other.image() {
             return match search(input, service) {
                 TargetSearch::Found(way) => Some(*way),
                 _ => same_deploy(input, draft, service, failing),
@@ -356,7 +356,7 @@ fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
     }
     match earlier_image(&input.past(service), input.facts) {
         TargetSearch::NoneKnown => match whole() {
-            TargetSearch::Found(way) if way.places.image == service.image() => TargetSearch::NoneKnown,
+            TargetSearch::Found(way) if way.editable_fields.image == service.image() => TargetSearch::NoneKnown,
             other => other,
         },
         other => other,
@@ -466,7 +466,7 @@ fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
 
 /// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
-    let Some((root, remedy)) = root_to_mend(input.world, service) else { return false };
+    let Some((root, remedy)) = root_cause(input.world, service) else { return false };
     if !is_innocent(input.world, service) {
         return false;
     }

@@ -100,11 +100,11 @@ impl ManagedDatabase {
         let Answers { version, database, tasks, hosts } = answers;
         let spec = DatabaseSpec::of(database)?;
         let layout = spec.layout();
-        let instance = |one: &Value| Instance {
-            id: text(&one["id"]),
-            state: text(&one["state"]),
-            role: text(&one["postgres"]["role"]),
-            version: text(&one["postgres"]["version"]),
+        let instance = |instance: &Value| Instance {
+            id: text(&instance["id"]),
+            state: text(&instance["state"]),
+            role: text(&instance["postgres"]["role"]),
+            version: text(&instance["postgres"]["version"]),
         };
         let offered = |host: &Value| -> BTreeSet<String> {
             let pairs = entries(&host["supported_pgedge_versions"]).iter();
@@ -121,7 +121,7 @@ impl ManagedDatabase {
             tasks: open.map(|task| text(&task["type"])).collect(),
             rest: spec.rest(),
             versions: hosts.map(offered).reduce(|all, one| &all & &one).unwrap_or_default(),
-            upgrades: entries(&database["available_upgrades"]).iter().map(|one| text(&one["image"])).collect(),
+            upgrades: entries(&database["available_upgrades"]).iter().map(|upgrade| text(&upgrade["image"])).collect(),
             losses: spec.losses(keeps_secrets(version)),
             completion: file.map(|file| spec.clone().complete(&file?, keeps_secrets(version))),
             layout,

@@ -94,7 +94,10 @@ impl DatabaseSpec {
             postgres_version: version(VERSION, |tag| tag.postgres.to_string()),
             spock_version: version("spock_version", |tag| tag.spock.major().to_string()),
             nodes: entries(&spec["nodes"]).iter().map(node).collect(),
-            services: entries(&spec["services"]).iter().map(|one| (text(&one["service_id"]), image_in(one))).collect(),
+            services: entries(&spec["services"])
+                .iter()
+                .map(|service| (text(&service["service_id"]), image_in(service)))
+                .collect(),
         }
     }
 

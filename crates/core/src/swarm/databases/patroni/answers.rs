@@ -117,8 +117,8 @@ impl Seen {
 
 /// Sorts what was seen into clusters. A silent member belongs to the cluster that lists it, else to that with the most similar name.
 pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
-    let mut scopes = grouped(seen.iter().filter_map(|one| Some((one.scope()?, one))));
-    for one in seen.iter().filter(|one| one.scope().is_none()) {
+    let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.scope()?, seen))));
+    for one in seen.iter().filter(|seen| seen.scope().is_none()) {
         let lists = |peer: &&Seen| {
             let mut listed = peer.reply.iter().flat_map(|reply| entries(&reply.cluster["members"]));
             listed.any(|entry| one.is_listed_as(entry))
@@ -136,11 +136,11 @@ pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) 
 
 /// Returns the cluster of one scope, or each group of a Citus cluster: those have databases and primaries of their own.
 fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
-    let replies = peers.iter().filter_map(|one| one.reply.as_ref());
+    let replies = peers.iter().filter_map(|seen| seen.reply.as_ref());
     if replies.filter(|reply| reply.is_primary()).filter_map(Reply::system).collect::<BTreeSet<_>>().len() < 2 {
         return vec![cluster(peers)];
     }
-    let groups = grouped(peers.iter().map(|one| (one.reply.as_ref().and_then(Reply::system), *one)));
+    let groups = grouped(peers.iter().map(|seen| (seen.reply.as_ref().and_then(Reply::system), *seen)));
     groups.values().map(|peers| PatroniCluster { is_citus: true, ..cluster(peers) }).collect()
 }
 
@@ -151,7 +151,7 @@ fn is_on(value: &Value) -> bool {
 }
 
 fn cluster(peers: &[&Seen]) -> PatroniCluster {
-    let replies = || peers.iter().filter_map(|one| one.reply.as_ref());
+    let replies = || peers.iter().filter_map(|seen| seen.reply.as_ref());
     let shared = replies().find(|reply| reply.cluster.is_object()).cloned().unwrap_or_default();
     let listed = entries(&shared.cluster["members"]);
     let primary = replies().find(|reply| reply.is_primary());
@@ -159,13 +159,13 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     let senders: Vec<&Value> = replies().flat_map(|reply| entries(&reply.patroni["replication"])).collect();
     let view = ClusterView { primary, senders, history: entries(&shared.history) };
 
-    let mut members: Vec<Member> = peers.iter().map(|one| view.member(Some(one), entry_of(one, listed))).collect();
+    let mut members: Vec<Member> = peers.iter().map(|seen| view.member(Some(seen), entry_of(seen, listed))).collect();
     let is_elsewhere = |entry: &&Value| members.iter().all(|member| member.name != entry["name"].as_str().map(clean));
     let elsewhere: Vec<Member> = listed.iter().filter(is_elsewhere).map(|entry| view.member(None, entry)).collect();
     members.extend(elsewhere);
 
     let has_answered = replies().next().is_some();
-    let lines = || peers.iter().filter_map(|one| one.last_line());
+    let lines = || peers.iter().filter_map(|seen| seen.last_line());
     let has_leader = members.iter().any(|member| member.holds_lock || member.is_primary());
     let is_standby = replies().any(|reply| reply.patroni["role"] == "standby_leader");
     let is_synchronous = is_on(&shared.config["synchronous_mode"]) && !is_standby;

@@ -141,13 +141,14 @@ impl PatroniCluster {
             let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
             return Way::Blocked(Code::DcsDown, Problem::new(why, "fix the DCS first"));
         }
-        let may_crash =
-            |one: &Member| !one.has_failed && (one.has_just_started || (one.is_silent_leader() && one.has_answered));
+        let may_crash = |member: &Member| {
+            !member.has_failed && (member.has_just_started || (member.is_silent_leader() && member.has_answered))
+        };
         if now.goes_back && !now.has_lasted && self.members.len() > 1 && self.leader().is_some_and(may_crash) {
             return Way::Unsettled("the primary's server may have crashed; watching whether it does again");
         }
         let is_waiting = |other: &&Member| now.waiting.iter().any(|service| other.is(service));
-        let role = |one: &Member| PlannedRole::of(self, one);
+        let role = |member: &Member| PlannedRole::of(self, member);
         let first = self.members.iter().filter(is_waiting).min_by_key(|other| role(other)).filter(|_| !now.is_drain);
         let is_urgent = |other: &&Member| leads || role(other) < role(member).min(PlannedRole::Replica);
         if let Some(service) = first.filter(is_urgent).and_then(|other| other.service.clone()) {
@@ -198,7 +199,7 @@ impl PatroniCluster {
                     + Hint::rollback("SERVICE")
                     + " goes back"
             },
-            |one| self.reinit(one).into(),
+            |member| self.reinit(member).into(),
         );
         Problem::new(why, mend)
     }

@@ -112,7 +112,8 @@ impl PatroniGate {
     }
 
     fn peers(&self, run: &ChangeRun) -> Peers {
-        let is_other = |id: &ServiceId| *id != self.rule.service && self.rule.cluster.iter().any(|one| one.id == *id);
+        let is_other =
+            |id: &ServiceId| *id != self.rule.service && self.rule.cluster.iter().any(|member| member.id == *id);
         Peers::find(run, |step: &Step| step.members().map(|rule| rule.service.clone()).filter(is_other).collect())
     }
 

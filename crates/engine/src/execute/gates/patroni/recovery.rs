@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pinnace_core::change::Concern;
 use pinnace_core::plan::GateWait;
-use pinnace_core::rollout::Verdict;
+use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
 use pinnace_core::text::hint::Hint;
@@ -59,16 +59,16 @@ impl PatroniGate {
         let (lack, ruling) = match &sight.verdict {
             // The member is not asked while the engine watches its running task. On the way back there is nothing better to
             // return to, so a slow start is waited for like that of any service.
-            Verdict::Pending(wait)
+            Convergence::Pending(wait)
                 if !wait.is_stuck() && (!watch.up.value.is_empty() || goes_back(run, watch.turn)) =>
             {
                 self.recovery.since = None;
                 return Ok(Ruling::Pass);
             }
-            Verdict::Pending(wait) => {
+            Convergence::Pending(wait) => {
                 (Problem::new(wait.to_string(), Hint::server_logs(&run.name_of(watch.turn.at))), Ruling::Pass)
             }
-            Verdict::Converged => {
+            Convergence::Converged => {
                 if self.recovery.looked.is_none() {
                     self.recovery.since = None;
                 }

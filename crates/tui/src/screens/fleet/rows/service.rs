@@ -108,7 +108,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
 /// Returns the image on which a change left a step.
 fn left_by(entry: &ChangeEntry, step: &Step) -> String {
     let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
-    let at = steps.into_iter().position(|one| one.name == step.name).unwrap_or(0);
+    let at = steps.into_iter().position(|other| other.name == step.name).unwrap_or(0);
     let moved = matches!(entry.step_state(at), StepState::Done | StepState::Failed | StepState::Updating);
     let Values { from, to } = step.values(clean);
     if moved || step.action == StepAction::None { to } else { from }

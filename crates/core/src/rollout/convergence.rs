@@ -4,7 +4,7 @@ use crate::change::Wait;
 use crate::text::Problem;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Convergence {
     Pending(Wait),
     /// All desired tasks run the target, and no old task is left.
     Converged,
@@ -23,7 +23,7 @@ pub enum Verdict {
     },
 }
 
-impl Verdict {
+impl Convergence {
     pub(crate) fn failed(cause: Problem) -> Self {
         Self::Failed { cause, sequel: None }
     }

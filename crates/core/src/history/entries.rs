@@ -20,7 +20,7 @@ use crate::world::World;
 
 /// A change or an event, in the order of time.
 #[derive(Clone, Copy, Debug)]
-pub enum TimelineEntry<'a> {
+pub enum HistoryEntry<'a> {
     Change(&'a ChangeEntry),
     /// An event that no change explains.
     Event(&'a ExternalEvent),
@@ -32,22 +32,22 @@ pub enum TimelineEntry<'a> {
 const ANOTHER_TOOL: &str = "another tool";
 
 /// Returns the changes and what others changed, newest first: of a group, or a part of it, or else of the whole cluster.
-pub fn timeline<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<TimelineEntry<'a>> {
+pub fn history_entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<HistoryEntry<'a>> {
     entries(world, only, false)
 }
 
 /// Returns everything that happened, newest first: the timeline, services in trouble, registries that did not answer, and the
 /// times at which nobody watched.
-pub fn incident_timeline<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<TimelineEntry<'a>> {
+pub fn incident_entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<HistoryEntry<'a>> {
     entries(world, only, true)
 }
 
 /// Returns the entries, newest first, that are about the time since then: also trouble that began before and still lasts.
-pub fn since<'a>(world: &World, mut entries: Vec<TimelineEntry<'a>>, since: Option<Time>) -> Vec<TimelineEntry<'a>> {
+pub fn since<'a>(world: &World, mut entries: Vec<HistoryEntry<'a>>, since: Option<Time>) -> Vec<HistoryEntry<'a>> {
     let mut judged = BTreeSet::new();
     entries.retain(|entry| {
         let is_recent = entry.until() >= since;
-        let TimelineEntry::Event(event) = entry else { return is_recent };
+        let HistoryEntry::Event(event) = entry else { return is_recent };
         let ExternalEventKind::Health { service_id, .. } = &event.what else { return is_recent };
         let is_newest = judged.insert(service_id.clone());
         is_recent || (is_newest && world.state(service_id).is_trouble())
@@ -55,7 +55,7 @@ pub fn since<'a>(world: &World, mut entries: Vec<TimelineEntry<'a>>, since: Opti
     entries
 }
 
-fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_incidents: bool) -> Vec<TimelineEntry<'a>> {
+fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_incidents: bool) -> Vec<HistoryEntry<'a>> {
     let mut changes: Vec<&ChangeEntry> = match only {
         None => world.histories().flat_map(GroupHistory::newest_first).collect(),
         Some((group, scope)) => world.history(group).newest_first().filter(|entry| concerns(entry, scope)).collect(),
@@ -71,16 +71,15 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
         // An update can be seen before the change that made it, as after a lost connection.
         is_in_scope && (with_incidents || !event.is_incident()) && !is_explained(world, event, Duration::ZERO)
     };
-    let mut events: Vec<TimelineEntry<'_>> =
-        world.events().iter().filter(is_wanted).map(TimelineEntry::Event).collect();
+    let mut events: Vec<HistoryEntry<'_>> = world.events().iter().filter(is_wanted).map(HistoryEntry::Event).collect();
     if with_incidents {
-        events.extend(world.unwatched().iter().map(TimelineEntry::Gap));
-        events.sort_by_key(TimelineEntry::at);
+        events.extend(world.unwatched().iter().map(HistoryEntry::Gap));
+        events.sort_by_key(HistoryEntry::at);
     }
     // The changes of a group are ordered by their numbers, whatever the clocks say; events are put between them.
     let mut all = Vec::with_capacity(changes.len() + events.len());
     for change in changes {
-        let entry = TimelineEntry::Change(change);
+        let entry = HistoryEntry::Change(change);
         while events.last().is_some_and(|event| event.at() > entry.at()) {
             all.extend(events.pop());
         }
@@ -108,7 +107,7 @@ fn is_of(event: &ExternalEvent, world: &World, scope: &Scope) -> bool {
     }
 }
 
-impl<'a> TimelineEntry<'a> {
+impl<'a> HistoryEntry<'a> {
     /// Returns the change; `None` for an event.
     pub fn change(&self) -> Option<&'a ChangeEntry> {
         if let Self::Change(entry) = self { Some(entry) } else { None }
@@ -237,8 +236,8 @@ impl<'a> TimelineEntry<'a> {
 
     /// `of` gives the words that lead in what is said of a member.
     fn describe_with(&self, of: impl Fn(&str) -> String) -> String {
-        let is_least = matches!(self, Self::Event(event) if event.may_be_earlier());
-        let earlier = if is_least { " (maybe earlier)" } else { "" };
+        let or_earlier = matches!(self, Self::Event(event) if event.may_be_earlier());
+        let earlier = if or_earlier { " (maybe earlier)" } else { "" };
         match self {
             Self::Change(entry) => {
                 let orders = entry.slot.labels.orders();
