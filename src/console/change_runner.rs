@@ -29,7 +29,7 @@ pub(super) async fn carry_out(
         inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint: hint.into() });
     };
     let start =
-        match ExecutionStart::prepare(&remote, admitted, change.clone(), |slot| task.watch.is_silent(slot)).await {
+        match ExecutionStart::prepare(&remote, admitted, change.clone(), |ticket| task.watch.is_silent(ticket)).await {
             Ok(start) => start,
             Err(refusal) => return refuse(refusal.problem(&change)),
         };

@@ -196,7 +196,7 @@ impl Cluster {
         for answer in reads.buffered(AT_ONCE).collect::<Vec<_>>().await {
             take(answer?);
         }
-        // A record belongs to a slot, so the slots come first.
+        // A record belongs to a ticket, so the tickets come first.
         take(self.answer(&records, swarm).await?);
         take(self.answer(&tasks, swarm).await?);
         self.learn_facts(wants.iter().filter(|want| !want.is_for_cluster()).cloned().collect(), facts).await;
@@ -253,7 +253,7 @@ impl Cluster {
                 let releases = Arc::new(Box::pin(self.docker.releases(group)).await.unwrap_or_else(unread));
                 seen(Observation::Releases { group: group.clone(), epoch: *epoch, releases })
             }
-            FactQuery::Journal => seen(Observation::Slots(self.journal.slots().await?)),
+            FactQuery::Journal => seen(Observation::Tickets(self.journal.tickets().await?)),
             FactQuery::Image(text) => learned(FactUpdate::Image(text.clone(), self.image(text).await)),
             FactQuery::ImageInfo(text) => learned(FactUpdate::ImageInfo(text.clone(), self.image_info(text).await)),
             FactQuery::Packages(text) => learned(FactUpdate::Packages(text.clone(), self.packages(text).await)),

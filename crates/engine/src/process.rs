@@ -74,7 +74,7 @@ impl Process {
         self.new_uuid().to_string().into()
     }
 
-    /// Creates a random name for the owner of a slot.
+    /// Creates a random name for the owner of a ticket.
     pub(crate) fn new_owner(&self) -> String {
         self.new_uuid().simple().to_string()[16..].to_owned()
     }

@@ -162,13 +162,13 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
 /// The takeover of a change by the next deploy.
 #[derive(Clone, Copy)]
 pub struct Rerun {
-    /// The version of the slot at which its owner was found silent.
+    /// The version of the ticket at which its owner was found silent.
     pub silent_at: Option<u64>,
 }
 
 impl Rerun {
-    pub fn is_silent(self, slot: &pinnace_core::journal::ChangeSlot) -> bool {
-        self.silent_at == Some(slot.index)
+    pub fn is_silent(self, ticket: &pinnace_core::journal::ChangeTicket) -> bool {
+        self.silent_at == Some(ticket.index)
     }
 }
 
@@ -181,8 +181,8 @@ pub async fn follow(
     json: bool,
 ) -> Result<Exit, Failure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
-    let start = ExecutionStart::prepare(&session.cluster, admitted, change, |slot| {
-        rerun.is_some_and(|rerun| rerun.is_silent(slot))
+    let start = ExecutionStart::prepare(&session.cluster, admitted, change, |ticket| {
+        rerun.is_some_and(|rerun| rerun.is_silent(ticket))
     })
     .await;
     let start = start.map_err(|refusal| not_taken_over(&plan.change_name(), refusal))?;

@@ -3,7 +3,7 @@
 use pinnace_core::admission::{Admitted, Need, Request};
 use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress, Question};
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL, find_change};
+use pinnace_core::journal::{ChangeEntry, ChangeTicket, STILL, find_change};
 use pinnace_core::reference::short_named;
 use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
@@ -59,63 +59,66 @@ pub async fn run(
         _ => usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"),
     };
     let entry = found.or_else(of_target).cloned().ok_or_else(unknown)?;
-    let slot = entry.slot.clone();
-    if slot.labels.state.is_terminal() {
-        let state = slot.labels.state.label();
+    let ticket = entry.ticket.clone();
+    if ticket.labels.state.is_terminal() {
+        let state = ticket.labels.state.label();
         if json {
-            session.out.json(&json!({ "change": slot.change, "outcome": "nothing-to-do", "state": state }));
+            session.out.json(&json!({ "change": ticket.change, "outcome": "nothing-to-do", "state": state }));
         } else {
-            session.out.say(&format!("change {} has ended: {state}", slot.name()));
+            session.out.say(&format!("change {} has ended: {state}", ticket.name()));
         }
         return Ok(Exit::Done);
     }
-    if slot.is_foreign() {
-        return Err(StartRefusal::Newer { change: slot.name() }.into());
+    if ticket.is_foreign() {
+        return Err(StartRefusal::Newer { change: ticket.name() }.into());
     }
-    session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), &mut world, &mut Facts::default()).await?;
+    session
+        .cluster
+        .learn(&[FactQuery::Record(ticket.change.clone())].into(), &mut world, &mut Facts::default())
+        .await?;
     let record =
-        world.histories().find_map(|history| history.find(&slot.change)).and_then(|entry| entry.record.clone());
+        world.histories().find_map(|history| history.find(&ticket.change)).and_then(|entry| entry.record.clone());
     let Some(mut record) = record else {
-        return Err(apply::not_taken_over(&slot.name(), TakeoverRefusal::NoRecord));
+        return Err(apply::not_taken_over(&ticket.name(), TakeoverRefusal::NoRecord));
     };
-    if slot.resumable_policy(&record).is_none() {
+    if ticket.resumable_policy(&record).is_none() {
         if !json {
             session.out.print(&steps(&session, &entry, &record));
         }
-        return Err(StartRefusal::Newer { change: slot.name() }.into());
+        return Err(StartRefusal::Newer { change: ticket.name() }.into());
     }
     // `--json` has the plan as `apply` printed it, whatever format its policy needs.
     record.plan.use_oldest_format();
     let Some(order) = order else {
         let group = record.plan.group.clone();
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
-        let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
+        let missing = missing.map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
         offer(&session, &entry, &record, &world, json).await;
         return Ok(Exit::Choice);
     };
-    let progress = Progress::of_slot(&slot, record.plan.steps.len());
-    let request = Request::TakeOver { change: &slot.change, plan: &record.plan, progress: &progress, order };
+    let progress = Progress::of_ticket(&ticket, record.plan.steps.len());
+    let request = Request::TakeOver { change: &ticket.change, plan: &record.plan, progress: &progress, order };
     // The risk to the data comes first: it may change the operator's mind about all the rest.
     let needs = request.needs(session.own_guard(), &consent(how));
     if let Some(need) = needs.iter().find(|need| matches!(need, Need::DataChanged { .. })) {
         let hint = "add `--ack` to roll back anyway, or use `--keep`".into();
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
-    let admitted = admit_takeover(&session, &slot, request, how).await?;
+    let admitted = admit_takeover(&session, &ticket, request, how).await?;
     apply::follow(&session, admitted, how, None, json).await
 }
 
 /// Admits a takeover, and says so if it has to wait for the owner.
 async fn admit_takeover(
     session: &Session,
-    slot: &ChangeSlot,
+    ticket: &ChangeTicket,
     request: Request<'_>,
     how: &SharedApplyArgs,
 ) -> Result<Admitted, Failure> {
     let admitted = admit_change(session, request, how).await?;
-    if !is_given_up(slot, session.cluster.docker.process()) && slot.held_unit().is_none() {
-        session.out.remark(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
+    if !is_given_up(ticket, session.cluster.docker.process()) && ticket.held_unit().is_none() {
+        session.out.remark(&format!("waiting {1} s for a heartbeat of {0}", ticket.labels.by, STILL.as_secs()));
     }
     Ok(admitted)
 }
@@ -146,20 +149,20 @@ fn add_choice(document: &mut Document, command: &str, effect: &str) {
 
 /// Prints the choices, each described by the resulting images; for a held change, how its new tasks fare first.
 async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
-    let (out, slot, cluster) = (&session.out, &entry.slot, session.option());
+    let (out, ticket, cluster) = (&session.out, &entry.ticket, session.option());
     if !json
-        && let Some(step) = slot.held_unit().and_then(|at| record.plan.steps.get(at))
+        && let Some(step) = ticket.held_unit().and_then(|at| record.plan.steps.get(at))
         && let Some(query) = step.comparison_query()
         && let Some(service) = world.services.get(&query.service)
     {
         if !step.image().is_some_and(|image| image.holds(service)) {
-            return offer_end_of_hold(session, &slot.name(), service);
+            return offer_end_of_hold(session, &ticket.name(), service);
         }
         if let Some(comparison) = session.cluster.compare(&query, Default::default()).await {
             super::progress_text::compare(&session.out, &comparison);
         }
     }
-    let progress = Progress::of_slot(slot, record.plan.steps.len());
+    let progress = Progress::of_ticket(ticket, record.plan.steps.len());
     let (plan, progress, history) = (&record.plan, &progress, world.history(&record.plan.group));
     let edited = &edited_by_others(Some(plan), progress, world);
     let contradicted = &contradicted(Some(plan), progress, world);
@@ -174,7 +177,8 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     if json {
         let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
         let plan = without_spec_hashes(plan);
-        return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));
+        return out
+            .json(&json!({ "change": ticket.change, "outcome": "not-started", "plan": plan, "choices": choices }));
     }
     let mut document = steps(session, entry, record);
     for (at, step) in plan.active() {
@@ -186,17 +190,17 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     }
     document.gap();
     for (flag, effect) in choices {
-        add_choice(&mut document, &format!("pinnace resume {}{cluster} {flag}", slot.name()), &effect);
+        add_choice(&mut document, &format!("pinnace resume {}{cluster} {flag}", ticket.name()), &effect);
     }
     out.print(&document);
 }
 
 /// Describes the state of a change, and that of each of its steps.
 fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Document {
-    let slot = &entry.slot;
+    let ticket = &entry.ticket;
     let mut document = Document::default();
-    document.title(&format!("change {} by {} is {}", slot.name(), slot.labels.by, entry.outcome()));
-    if let Some(question) = slot.labels.question() {
+    document.title(&format!("change {} by {} is {}", ticket.name(), ticket.labels.by, entry.outcome()));
+    if let Some(question) = ticket.labels.question() {
         let text = match &question.question {
             Question::Held { unit } if let Some(step) = record.plan.steps.get(*unit) => {
                 question.question.describe(|_| step.name.clone())
@@ -207,7 +211,7 @@ fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Docum
     }
     let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
     for (at, step) in record.plan.active() {
-        let state = slot.labels.units.get(at).map_or("untouched", |state| state.word(slot.labels.is_refused(at)));
+        let state = ticket.labels.units.get(at).map_or("untouched", |state| state.word(ticket.labels.is_refused(at)));
         let mut changes = step.change_lines();
         changes.extend(step.parts_alone().map(|parts| format!("restores {parts}")));
         if changes.is_empty() {

@@ -73,7 +73,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
     if let Some(entry) = world.history(&group).unfinished() {
         let message = format!("not written: a change of {group} is {}, so its pins may still change", entry.outcome());
-        let hint = format!("wait for it, or end it: `pinnace resume {}{}`", entry.slot.name(), session.option());
+        let hint = format!("wait for it, or end it: `pinnace resume {}{}`", entry.ticket.name(), session.option());
         return Err(Failure { message, hint, exit: Exit::Choice });
     }
     returned::read(&session, &mut world, Some(&group)).await?;

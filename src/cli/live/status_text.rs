@@ -256,12 +256,12 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
         }
     }
     for entry in world.unfinished() {
-        let group = &entry.slot.labels.group;
+        let group = &entry.ticket.labels.group;
         if only.is_none_or(|only| *group == only.to_string()) {
             out.hint(&format!(
                 "a change of {group} is {}: see `pinnace resume {}{cluster}`",
                 entry.outcome(),
-                entry.slot.name()
+                entry.ticket.name()
             ));
         }
     }

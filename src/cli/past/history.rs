@@ -6,7 +6,7 @@ use std::fmt::Display;
 use pinnace_core::history::{HistoryEntry, external_event_queries, external_events, history_entries};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::GroupHistory;
-use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
+use pinnace_core::journal::local_log::{LoggedChange, TicketPresence, fold};
 use pinnace_core::plan::{Scope, StepState};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::{GroupKey, GroupKind};
@@ -84,7 +84,7 @@ pub async fn read_entries(
 ) -> Result<(), Failure> {
     let entries = history_entries(world, scope);
     let unread = entries.iter().filter_map(HistoryEntry::change).filter(|change| change.record.is_none());
-    let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
+    let records = unread.map(|change| FactQuery::Record(change.ticket.change.clone()));
     let missing = records.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect();
     session.cluster.learn(&missing, world, &mut Facts::default()).await?;
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
@@ -124,11 +124,11 @@ pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId
 /// Returns the changes that this machine started and the swarm does not know, newest first. They cannot be resumed.
 async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey, Scope)>) -> Vec<HistoryChange> {
     let known: BTreeSet<&str> =
-        world.histories().flat_map(GroupHistory::newest_first).map(|entry| entry.slot.change.as_str()).collect();
+        world.histories().flat_map(GroupHistory::newest_first).map(|entry| entry.ticket.change.as_str()).collect();
     let all = logged_changes(session, &world.engine.swarm).await;
     let mine = all.iter().filter(|(id, change)| {
         !known.contains(id.as_str())
-            && change.standing(None) == SlotPresence::HereOnly
+            && change.standing(None) == TicketPresence::HereOnly
             && only.is_none_or(|(group, scope)| change.group == *group && concerns(change, scope))
     });
     let mut changes: Vec<_> = mine.map(|(id, change)| local_change(id, change)).collect();

@@ -5,14 +5,14 @@ use pinnace_core::plan::{ImageStep, SpecImage, Step, StepState};
 use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryUnit};
 
 pub fn change(entry: &ChangeEntry) -> HistoryChange {
-    let labels = &entry.slot.labels;
+    let labels = &entry.ticket.labels;
     let units = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
     let units = units.map(|(at, one)| unit(one, entry.step_state(at)));
     HistoryChange {
-        id: entry.slot.change.clone(),
+        id: entry.ticket.change.clone(),
         group: labels.group.clone(),
-        seq: entry.slot.seq,
-        at: entry.slot.created.or(labels.at),
+        seq: entry.ticket.seq,
+        at: entry.ticket.created.or(labels.at),
         operator: labels.by.clone(),
         reason: Some(labels.why.clone()).filter(|why| !why.is_empty()),
         kind: entry.record.as_ref().map(|record| record.plan.kind.as_str().to_owned()),

@@ -28,7 +28,7 @@ pub(super) fn add(
     }
     let mut table = Table::new(0, &COLUMNS);
     for entry in entries {
-        let name = entry.change().map(|change| change.slot.name()).unwrap_or_default();
+        let name = entry.change().map(|change| change.ticket.name()).unwrap_or_default();
         let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
         let what = if is_in_full { entry.describe_in_full() } else { entry.describe() };
         let by = if entry.by().is_empty() { String::new() } else { format!(" · {}", entry.describe_author()) };

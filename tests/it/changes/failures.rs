@@ -43,7 +43,7 @@ fn a_stack_whose_second_new_image_exits() {
     let said = lab.program(1).run(&args).exit(1);
     assert!(said.out.contains("(exit 3)"), "{}", said.out);
     assert_eq!(group.specs(), specs, "all are put back");
-    assert_eq!(group.slots(), [("failed".to_owned(), "UU".to_owned(), String::new())]);
+    assert_eq!(group.tickets(), [("failed".to_owned(), "UU".to_owned(), String::new())]);
     group.wait_until_up();
 }
 
@@ -66,7 +66,7 @@ fn a_service_that_somebody_changes_before_the_claim() {
     let pin = format!("a={}", new.text);
     let said = Program::new(&proxy.socket()).run(&["apply", &group.name, "--pin", &pin, "--settle", "0"]).exit(3);
     assert!(said.err.contains("stale") && said.err.contains("somebody/elses:1"), "{}", said.err);
-    assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.slots().is_empty());
+    assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.tickets().is_empty());
 }
 
 /// Sets another image from another tool while a unit is updating. `second`: after a first unit is done.
@@ -127,7 +127,7 @@ fn one_change_at_a_time_and_a_signal_leaves_it_resumable() {
         .unwrap();
     let first = first.end().exit(5);
     assert!(first.err.contains("pinnace resume"), "{}", first.err);
-    assert_eq!(group.slots(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
+    assert_eq!(group.tickets(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
     let history = lab.program(3).run(&["history", &group.name, "--json"]).exit(0).json();
     let change = history["changes"][0]["id"].as_str().unwrap();
     assert_eq!(history["changes"][0]["outcome"], "detached");

@@ -40,7 +40,7 @@ fn a_tag_that_is_not_there() {
     let proxy = Proxy::watching(&lab.socket(1));
     let applied = Program::new(&proxy.socket()).run(&["apply", &group.name, "--pin", &missing, "--json"]).exit(1);
     assert_eq!(applied.json()["outcome"], "not-started");
-    assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.slots().is_empty());
+    assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.tickets().is_empty());
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_pin_of_what_runs_changes_only_the_pins() {
     assert_eq!(applied["outcome"], "done");
     assert_eq!([pins(1), pins(2), pins(3)], [[old.text.clone()], [old.text.clone()], [old.text.clone()]]);
     assert_eq!(Program::new(&proxy.socket()).run(&pin).exit(0).json()["outcome"], "nothing-to-do");
-    assert_eq!(group.slots().len(), 1);
+    assert_eq!(group.tickets().len(), 1);
 
     Program::new(&proxy.socket()).run(&["apply", &group.name, "--unpin", ".", "--json"]).exit(0);
     assert!([1, 2, 3].into_iter().all(|node| pins(node).is_empty()));

@@ -244,12 +244,12 @@ fn a_lost_connection_loses_no_change() {
     let running = program.start(&args);
     for (updated, interrupt) in [("d", SshHosts::kill_and_restart as fn(&SshHosts)), ("dd", SshHosts::cut)] {
         wait_for("a finished unit", 60, || {
-            group.slots().first().is_some_and(|slot| slot.1.starts_with(updated)).then_some(())
+            group.tickets().first().is_some_and(|slot| slot.1.starts_with(updated)).then_some(())
         });
         interrupt(&hosts);
     }
     running.end().exit(0);
-    assert_eq!(group.slots().iter().map(|slot| slot.1.as_str()).collect::<Vec<_>>(), ["ddd"]);
+    assert_eq!(group.tickets().iter().map(|slot| slot.1.as_str()).collect::<Vec<_>>(), ["ddd"]);
     for service in &group.services {
         assert_eq!(lab.engine(2).image(service), new.pinned());
     }

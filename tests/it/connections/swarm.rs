@@ -313,7 +313,7 @@ async fn observing() {
 async fn one_look() {
     let lab = Lab::get();
     let seen = snapshot(&cluster(&lab.socket(1)), true, |service| service.name == "shop_api").await.unwrap();
-    assert!(seen.iter().any(|one| matches!(one, Observation::Slots(_))));
+    assert!(seen.iter().any(|one| matches!(one, Observation::Tickets(_))));
     let mut world = World::default();
     for one in seen {
         world.apply(one, now());

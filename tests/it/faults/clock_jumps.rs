@@ -88,13 +88,13 @@ fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
             let text = console.text();
             assert_eq!(long_ages(&text), Vec::<&str>::new(), "before {units}:\n{text}");
             assert!(!text.contains("unresponsive"), "before {units}:\n{text}");
-            group.slots().first().is_some_and(|slot| slot.1.starts_with(units)).then_some(())
+            group.tickets().first().is_some_and(|ticket| ticket.1.starts_with(units)).then_some(())
         });
         set(folder.path(), ahead);
         console.press("\x12");
     }
     running.end().exit(0);
-    assert_eq!(group.slots(), [("done".to_owned(), "ddd".to_owned(), String::new())]);
+    assert_eq!(group.tickets(), [("done".to_owned(), "ddd".to_owned(), String::new())]);
     for service in &group.services {
         assert_eq!(lab.engine(2).image(service), new.pinned());
     }

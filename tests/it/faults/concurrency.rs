@@ -176,10 +176,10 @@ fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<P
         both_sides(&posted, &changes)
     );
     assert!(landed >= of("done"), "{landed} updates landed for {counts:?}: {}", both_sides(&posted, &changes));
-    let slots = group.slots();
+    let tickets = group.tickets();
     assert!(
-        slots.iter().all(|(state, _, post)| state != "running" && state != "detached" && post.is_empty()),
-        "{slots:?}"
+        tickets.iter().all(|(state, _, post)| state != "running" && state != "detached" && post.is_empty()),
+        "{tickets:?}"
     );
     changes.len()
 }

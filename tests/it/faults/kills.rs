@@ -7,11 +7,11 @@
 //! | --- | --- | --- | --- |
 //! | 1 | the record | never started | never started |
 //! | 2 | the claim | never started | unfinished, nothing touched |
-//! | 3 | slot: first unit will be posted | as above | unfinished, an update announced but not sent |
+//! | 3 | ticket: first unit will be posted | as above | unfinished, an update announced but not sent |
 //! | 4 | update of the first service | as above | unfinished, updated but not recorded |
-//! | 5 | slot: first unit is done | as above | unfinished, one of two done |
+//! | 5 | ticket: first unit is done | as above | unfinished, one of two done |
 //! | 6–8 | the same for the second | | unfinished, both done |
-//! | 9 | slot: the change is done | as above | done |
+//! | 9 | ticket: the change is done | as above | done |
 //! | 10 | the log | done | done |
 //!
 //! A change that never started is applied again. An unfinished change is continued (odd numbers) or rolled back (even
@@ -115,7 +115,7 @@ fn disturbed(lab: &Lab, images: &Images, writes: &[String], kill: Kill) -> Strin
     let place = |what: &str| writes.iter().position(|write| write.starts_with(what)).unwrap() + 1;
     let stage = match known {
         known if known < place("claim") => Stage::NeverStarted,
-        known if known >= place("slot done") => Stage::Done,
+        known if known >= place("ticket done") => Stage::Done,
         _ => Stage::Unfinished,
     };
     let changes = outcomes(lab, 2, &group);
@@ -153,12 +153,12 @@ fn disturbed(lab: &Lab, images: &Images, writes: &[String], kill: Kill) -> Strin
 
 /// Sends the updates that the engine has not seen because of the kill, now that the change is over.
 fn late(lab: &Lab, group: &Group, proxy: &Proxy) {
-    let before = (group.specs(), group.slots());
+    let before = (group.specs(), group.tickets());
     for call in proxy.writes().iter().filter(|call| call.status == 0 && call.path.contains("/update?version=")) {
         let (status, said) = lab.engine(1).ask("POST", &call.path, &call.body);
         assert!(status == 500 && said.contains("out of sequence"), "{}: {status} {said}", call.what());
     }
-    assert_eq!((group.specs(), group.slots()), before);
+    assert_eq!((group.specs(), group.tickets()), before);
 }
 
 /// Checks the final state: specs, tasks, journal, and the number of updates of each service.
@@ -172,9 +172,9 @@ fn end(
 ) -> String {
     let words: Vec<String> = outcomes(lab, 3, group).into_iter().map(|(_, outcome)| outcome).collect();
     assert_eq!(words, [outcome]);
-    let slots = group.slots();
+    let tickets = group.tickets();
     let stored = if outcome == "rolled-back" { "undone" } else { outcome };
-    assert!(slots.iter().all(|(state, _, post)| state == stored && post.is_empty()), "{slots:?}");
+    assert!(tickets.iter().all(|(state, _, post)| state == stored && post.is_empty()), "{tickets:?}");
     for (service, spec) in group.services.iter().zip(specs) {
         let updates: Vec<&str> =
             landed.iter().filter(|(name, _)| name == service).map(|(_, image)| image.as_str()).collect();

@@ -77,9 +77,9 @@ fn round(lab: &Lab, group: &Group, at: usize, images: &[Image; 2]) -> (Option<Du
     let (won, lost) = (&said[winner], &said[1 - winner]);
     assert!(won.code == Some(0) && lost.code == Some(3), "round {at} of {}: {won:?}\n{lost:?}", group.name);
     assert!(lost.err.contains(&format!("sudo by {}", users[winner])), "round {at}: {}", lost.err);
-    let slots = group.slots();
-    assert_eq!(slots.len(), at + 1, "{slots:?}");
-    assert!(slots.iter().all(|(state, _, post)| state == "done" && post.is_empty()), "{slots:?}");
+    let tickets = group.tickets();
+    assert_eq!(tickets.len(), at + 1, "{tickets:?}");
+    assert!(tickets.iter().all(|(state, _, post)| state == "done" && post.is_empty()), "{tickets:?}");
     let posts = |proxy: &Proxy| proxy.calls().iter().filter(|call| call.service().is_some()).count();
     assert_eq!(posts(&proxies[1 - winner]), 0, "who has not got it posts nothing");
     (gate.gap(), winner)

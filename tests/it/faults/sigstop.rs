@@ -72,7 +72,7 @@ fn landed(proxies: &[&Proxy]) -> usize {
     proxies.iter().flat_map(|proxy| proxy.calls()).filter(Call::landed).count()
 }
 
-/// The choices of the other manager: the flag of `resume`, the outcome it prints, and the state in the slot.
+/// The choices of the other manager: the flag of `resume`, the outcome it prints, and the state in the ticket.
 const CONTINUES: (&str, &str, &str) = ("--continue", "Done in ", "done");
 const ROLLS_BACK: (&str, &str, &str) = ("--roll-back", "Done: the update was ", "undone");
 
@@ -96,8 +96,8 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
     let write = proxy.writes().into_iter().find(|call| call.nth == Some(case.nth)).unwrap();
     let late = case.fate == Fate::Late && arrives(lab, &write) && write.service().is_some();
     let other = Proxy::watching(&lab.socket(2));
-    let slot = group.slots().pop();
-    let open = slot.as_ref().is_some_and(|(state, ..)| ["running", "detached"].contains(&state.as_str()));
+    let ticket = group.tickets().pop();
+    let open = ticket.as_ref().is_some_and(|(state, ..)| ["running", "detached"].contains(&state.as_str()));
     let (choice, word, stored) = if case.goes_on { CONTINUES } else { ROLLS_BACK };
     if open {
         let history = lab.program(3).run(&["history", &group.name, "--json"]).exit(0).json();
@@ -108,14 +108,14 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
     if case.fate == Fate::VeryLate {
         arrives(lab, &write);
     }
-    let settled = (group.specs(), group.slots());
+    let settled = (group.specs(), group.tickets());
     let sent = proxy.calls().len();
     if case.strike == Act::Stop {
         proxy.go_on();
     }
     let context = format!("{case:?} ({}), {:?}", write.what(), running.end().code);
     let posted: Vec<String> = proxy.calls()[sent..].iter().filter(|call| call.is_write()).map(Call::what).collect();
-    let end = group.slots();
+    let end = group.tickets();
     if open {
         assert_eq!((group.specs(), end.clone()), settled, "{context}: it changed something: {posted:?}");
         assert!(!posted.iter().any(|what| what.starts_with("update")), "{context}: it posts: {posted:?}");

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use pinnace_core::change::{
     ChangeEvent, ChangeRecord, ChangeState, Concern, OnFailure, OpenQuestion, PolicyChoice, Progress, Question,
 };
-use pinnace_core::journal::local_log::{self, SlotPresence, fold};
+use pinnace_core::journal::local_log::{self, TicketPresence, fold};
 use pinnace_core::journal::{
-    ChangeSlot, JournalEntryContent, StoredConfig, UpdateIntent, doomed, sightings, slot_name,
+    ChangeTicket, JournalEntryContent, StoredConfig, UpdateIntent, doomed, sightings, ticket_name,
 };
 use pinnace_core::plan::{Direction, NodeAction, PlanKind, StepState, identity};
 use pinnace_core::swarm::GroupKey;
@@ -15,7 +15,7 @@ use pinnace_engine::journal::LocalLog;
 use serde_json::Value;
 
 const RECORD: &str = include_str!("../../journal/v1/record.json");
-const SLOT: &str = include_str!("../../journal/v1/slot.json");
+const TICKET: &str = include_str!("../../journal/v1/slot.json");
 const NEWER: &str = include_str!("../../journal/v1/newer.json");
 const SEEN: &str = include_str!("../../journal/v1/seen.json");
 const DRAIN: &str = include_str!("../../journal/v2/drain.json");
@@ -47,13 +47,13 @@ fn config(text: &str) -> Config {
     }
 }
 
-fn slot(text: &str) -> ChangeSlot {
+fn ticket(text: &str) -> ChangeTicket {
     let Config { name, labels, .. } = config(text);
-    ChangeSlot::read("id", 8900, None, &name, &labels).unwrap()
+    ChangeTicket::read("id", 8900, None, &name, &labels).unwrap()
 }
 
 fn is_newer(record: &ChangeRecord) -> bool {
-    slot(SLOT).resumable_policy(record).is_none()
+    ticket(TICKET).resumable_policy(record).is_none()
 }
 
 fn storefront() -> GroupKey {
@@ -127,11 +127,15 @@ fn a_step_of_an_unknown_kind_is_shown_and_kept() {
 }
 
 #[test]
-fn a_slot_with_a_temporary_policy() {
-    let slot = slot(PACED);
-    let [policy] = &slot.labels.policies()[..] else { panic!("{slot:?}") };
+fn a_ticket_with_a_temporary_policy() {
+    let ticket = ticket(PACED);
+    let [policy] = &ticket.labels.policies()[..] else { panic!("{ticket:?}") };
     assert_eq!(policy.own.as_ref().unwrap()["Delay"], 20_000_000_000_u64);
-    assert_eq!(slot.labels.write(1, &slot.group_hash, &slot.change), config(PACED).labels, "it stays of version 3");
+    assert_eq!(
+        ticket.labels.write(1, &ticket.group_hash, &ticket.change),
+        config(PACED).labels,
+        "it stays of version 3"
+    );
 }
 
 #[test]
@@ -140,9 +144,9 @@ fn a_held_canary() {
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(record.plan.prelude(0).concat().contains("canary: 1 of 3 tasks first") && !is_newer(&record));
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
-    let slot = slot(HELD);
-    assert_eq!((slot.held_unit(), slot.is_described_by(&record)), (Some(0), true));
-    assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(HELD).labels);
+    let ticket = ticket(HELD);
+    assert_eq!((ticket.held_unit(), ticket.is_described_by(&record)), (Some(0), true));
+    assert_eq!(ticket.labels.write(ticket.v, &ticket.group_hash, &ticket.change), config(HELD).labels);
 }
 
 #[test]
@@ -152,10 +156,10 @@ fn format_4_lists_gates_and_policy() {
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
     let step = &record.plan.steps[0];
     assert!(step.pull().is_some() && step.canary().is_some());
-    let slot = slot(ASKING);
-    assert_eq!(slot.resumable_policy(&record).unwrap().on_failure, Some(OnFailure::Stop));
-    assert_eq!((slot.v, slot.held_unit()), (4, Some(0)));
-    assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(ASKING).labels);
+    let ticket = ticket(ASKING);
+    assert_eq!(ticket.resumable_policy(&record).unwrap().on_failure, Some(OnFailure::Stop));
+    assert_eq!((ticket.v, ticket.held_unit()), (4, Some(0)));
+    assert_eq!(ticket.labels.write(ticket.v, &ticket.group_hash, &ticket.change), config(ASKING).labels);
 }
 
 #[test]
@@ -198,18 +202,18 @@ fn format_4_holds_every_earlier_plan_with_its_id() {
 }
 
 #[test]
-fn a_question_counts_in_any_words_until_an_older_program_writes_the_slot() {
-    let mut slot = slot(HELD);
-    slot.labels.set_question(Some(OpenQuestion::new(Question::Held { unit: 0 }, None, "other words")), String::new());
-    assert_eq!(slot.held_unit(), Some(0));
-    slot.labels.summary = "front to 2".to_owned();
-    assert_eq!((slot.held_unit(), slot.labels.question()), (None, None));
+fn a_question_counts_in_any_words_until_an_older_program_writes_the_ticket() {
+    let mut ticket = ticket(HELD);
+    ticket.labels.set_question(Some(OpenQuestion::new(Question::Held { unit: 0 }, None, "other words")), String::new());
+    assert_eq!(ticket.held_unit(), Some(0));
+    ticket.labels.summary = "front to 2".to_owned();
+    assert_eq!((ticket.held_unit(), ticket.labels.question()), (None, None));
 }
 
 #[test]
 fn the_sentences_of_earlier_releases_are_read_as_concerns() {
     let record: ChangeRecord = serde_json::from_value(config(PATRONI).data).unwrap();
-    let mut labels = slot(SLOT).labels;
+    let mut labels = ticket(TICKET).labels;
     labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
     for (sentence, concern) in [
         ("change 0199 of swarm/nodes by ann is not finished (running)", Some(Concern::OtherChange("0199".into()))),
@@ -223,15 +227,15 @@ fn the_sentences_of_earlier_releases_are_read_as_concerns() {
 }
 
 #[test]
-fn a_slot() {
-    let written = config(SLOT);
-    let slot = slot(SLOT);
-    assert_eq!((slot.seq, slot.v, slot.is_foreign(), slot.is_unbegun()), (7, 1, false, false));
-    assert_eq!(slot_name(&storefront(), 7), written.name);
-    assert_eq!((slot.labels.state, slot.labels.units.clone()), (ChangeState::Running, vec![StepState::Updating]));
-    assert_eq!(slot.labels.post, Some(UpdateIntent { unit: 0, index: 8812, direction: Direction::Forward }));
+fn a_ticket() {
+    let written = config(TICKET);
+    let ticket = ticket(TICKET);
+    assert_eq!((ticket.seq, ticket.v, ticket.is_foreign(), ticket.is_unbegun()), (7, 1, false, false));
+    assert_eq!(ticket_name(&storefront(), 7), written.name);
+    assert_eq!((ticket.labels.state, ticket.labels.units.clone()), (ChangeState::Running, vec![StepState::Updating]));
+    assert_eq!(ticket.labels.post, Some(UpdateIntent { unit: 0, index: 8812, direction: Direction::Forward }));
     assert_eq!(
-        slot.labels.write(slot.v, &slot.group_hash, &slot.change),
+        ticket.labels.write(ticket.v, &ticket.group_hash, &ticket.change),
         written.labels,
         "every label is written back"
     );
@@ -272,25 +276,25 @@ async fn a_machines_notes() {
     );
     assert_eq!(
         (change.standing(None), change.events.len()),
-        (SlotPresence::HereOnly, 7),
+        (TicketPresence::HereOnly, 7),
         "with one of a later version"
     );
 }
 
 #[test]
 fn what_a_newer_pinnace_made_is_shown_and_left_alone() {
-    let slot = slot(NEWER);
-    assert!(slot.is_foreign() && slot.group() == Some(storefront()));
+    let ticket = ticket(NEWER);
+    assert!(ticket.is_foreign() && ticket.group() == Some(storefront()));
     let stored = |seq: u64, text: &str| {
         let Config { name, labels, data } = config(text);
         let name = format!("{}.{seq}", name.rsplit_once('.').unwrap().0);
         StoredConfig::read(&format!("{seq}"), 1, None, &name, &labels, data.to_string().as_bytes()).unwrap()
     };
-    let mut done: Value = serde_json::from_str(SLOT).unwrap();
+    let mut done: Value = serde_json::from_str(TICKET).unwrap();
     done["labels"]["pinnace.state"] = "done".into();
     let done = done.to_string();
     let all: Vec<StoredConfig> = (1..=80).map(|seq| stored(seq, if seq == 3 { NEWER } else { &done })).collect();
-    assert!(matches!(&all[2].part, JournalEntryContent::ChangeSlot(slot) if slot.is_foreign()));
+    assert!(matches!(&all[2].part, JournalEntryContent::ChangeTicket(ticket) if ticket.is_foreign()));
     let gone = doomed(&all).concat();
     assert!(gone.len() == 30 && !gone.contains(&"3".to_owned()), "{gone:?}");
 }

@@ -112,15 +112,16 @@ impl Group {
         self.services.iter().map(|service| self.engine.running(service)).collect()
     }
 
-    /// Returns its journal slots, ordered by number: state, unit letters, announced update.
-    pub fn slots(&self) -> Vec<(String, String, String)> {
-        let mut slots: Vec<_> = self.engine.list("configs", &[("label", "pinnace.v")]);
-        slots.retain(|slot| slot["Spec"]["Labels"]["pinnace.text"] == self.text.as_str());
-        slots.sort_by_key(|slot| slot["CreatedAt"].as_str().map(str::to_owned));
-        let label = |slot: &Value, key: &str| slot["Spec"]["Labels"][key].as_str().unwrap_or("?").to_owned();
-        let line =
-            |slot: &Value| (label(slot, "pinnace.state"), label(slot, "pinnace.units"), label(slot, "pinnace.post"));
-        slots.iter().map(line).collect()
+    /// Returns its journal tickets, ordered by number: state, unit letters, announced update.
+    pub fn tickets(&self) -> Vec<(String, String, String)> {
+        let mut tickets: Vec<_> = self.engine.list("configs", &[("label", "pinnace.v")]);
+        tickets.retain(|ticket| ticket["Spec"]["Labels"]["pinnace.text"] == self.text.as_str());
+        tickets.sort_by_key(|ticket| ticket["CreatedAt"].as_str().map(str::to_owned));
+        let label = |ticket: &Value, key: &str| ticket["Spec"]["Labels"][key].as_str().unwrap_or("?").to_owned();
+        let line = |ticket: &Value| {
+            (label(ticket, "pinnace.state"), label(ticket, "pinnace.units"), label(ticket, "pinnace.post"))
+        };
+        tickets.iter().map(line).collect()
     }
 
     fn remove_journal(&self) {

@@ -274,7 +274,7 @@ impl Desk {
         let group = GroupKey::parse(&format!("database/{database}")).unwrap();
         let is_over = |state: &State| {
             let newest = state.model.clusters[ClusterId::FIRST].world.history(&group).newest();
-            newest.is_some_and(|entry| entry.slot.labels.state.is_terminal())
+            newest.is_some_and(|entry| entry.ticket.labels.state.is_terminal())
         };
         for _ in 0..200 {
             if is_over(&self.state) {

@@ -2,7 +2,7 @@
 //!
 //! A hook decides before a request is sent to the engine and before an answer is sent back: it lets it pass, cuts the
 //! connection, or kills (SIGKILL) or stops (SIGSTOP) the program. Three kinds of writes are recorded but not counted:
-//! heartbeats, which are slot writes that change only the beat, because their number depends on the duration of a run;
+//! heartbeats, which are ticket writes that change only the beat, because their number depends on the duration of a run;
 //! the removal of old journal objects, because it depends on the other changes of the swarm; and the unchanged spec that continues
 //! a paused rollout, because a busy engine breaks off the start of a task now and then, and pauses.
 
@@ -92,7 +92,7 @@ impl Call {
         self.status == 200 && self.was.as_ref().is_some_and(|was| *was != self.body)
     }
 
-    /// Describes the write: `update ID`, `record`, `claim`, `slot`, `log`; otherwise method and path.
+    /// Describes the write: `update ID`, `record`, `claim`, `ticket`, `log`; otherwise method and path.
     pub fn what(&self) -> String {
         let body: Value = serde_json::from_str(&self.body).unwrap_or_default();
         let name = body["Name"].as_str().unwrap_or_default();
@@ -103,7 +103,7 @@ impl Call {
             (Some(&"configs"), Some("pinnace.s.")) if self.parts()[1] == "create" => "claim".into(),
             (Some(&"configs"), Some("pinnace.s.")) => {
                 let label = |key: &str| body["Labels"][key].as_str().unwrap_or_default().to_owned();
-                format!("slot {} {} {}", label("pinnace.state"), label("pinnace.units"), label("pinnace.post"))
+                format!("ticket {} {} {}", label("pinnace.state"), label("pinnace.units"), label("pinnace.post"))
             }
             _ => format!("{} {}", self.method, self.path),
         }
@@ -123,17 +123,17 @@ struct Shared {
     stopped: AtomicBool,
 }
 
-/// A counter of the writes but heartbeats and removals. It keeps each slot's labels without the beat, to tell heartbeats from other writes.
+/// A counter of the writes but heartbeats and removals. It keeps each ticket's labels without the beat, to tell heartbeats from other writes.
 #[derive(Default)]
 pub struct Count {
     writes: usize,
-    slots: HashMap<String, Value>,
+    tickets: HashMap<String, Value>,
 }
 
 impl Count {
     /// Returns the number of a write; `None` for reads, heartbeats and removals.
     pub fn number(&mut self, call: &Call) -> Option<usize> {
-        let is_beat = slot(call, "update").is_some_and(|(id, labels)| self.slots.get(&id) == Some(&labels));
+        let is_beat = ticket(call, "update").is_some_and(|(id, labels)| self.tickets.get(&id) == Some(&labels));
         let is_removal = call.method == "DELETE" && call.parts().first() == Some(&"configs");
         if !call.is_write() || is_beat || is_removal {
             return None;
@@ -142,10 +142,10 @@ impl Count {
         Some(self.writes)
     }
 
-    /// Updates the known slot labels from an answer.
+    /// Updates the known ticket labels from an answer.
     pub fn answered(&mut self, call: &Call) {
-        if let Some((id, labels)) = slot(call, "update").or_else(|| slot(call, "create")) {
-            self.slots.insert(id, labels);
+        if let Some((id, labels)) = ticket(call, "update").or_else(|| ticket(call, "create")) {
+            self.tickets.insert(id, labels);
         }
     }
 }
@@ -311,8 +311,8 @@ impl Shared {
     }
 }
 
-/// Returns the config id and the labels, without the beat, of a slot write.
-fn slot(call: &Call, verb: &str) -> Option<(String, Value)> {
+/// Returns the config id and the labels, without the beat, of a ticket write.
+fn ticket(call: &Call, verb: &str) -> Option<(String, Value)> {
     let parts = call.parts();
     let id = match parts[..] {
         ["configs", id, "update"] if verb == "update" => id.to_owned(),

@@ -51,7 +51,7 @@ fn from_a_bad_pin_to_the_question() {
     assert_eq!(group.tasks()[1], tasks[1], "the other service kept its task");
     terminal.press("K");
     let failed = [("failed".to_owned(), "U-".to_owned(), String::new())];
-    wait_for("the outcome in the journal", 10, || (group.slots() == failed).then_some(()));
+    wait_for("the outcome in the journal", 10, || (group.tickets() == failed).then_some(()));
     terminal.wait("the outcome on the screen", SOON, |text| text.contains("The update failed and was rolled back."));
     terminal.press("\u{3}");
     terminal.end(SOON);
@@ -100,7 +100,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     terminal.choose("apply");
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));
     assert_eq!(group.specs(), specs, "the old text to the letter");
-    assert_eq!(group.slots().len(), 2);
+    assert_eq!(group.tickets().len(), 2);
     terminal.press("\u{3}");
     terminal.end(SOON);
     terminal.assert_given_back();
@@ -128,13 +128,13 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("preview") && text.contains("3 services"));
     terminal.choose("apply");
-    wait_for("the claim", 10, || (!group.slots().is_empty()).then_some(()));
+    wait_for("the claim", 10, || (!group.tickets().is_empty()).then_some(()));
     terminal.leave_unread(true);
     let done = [("done".to_owned(), "ddd".to_owned(), String::new())];
     wait_for("the outcome in the journal", 60, || {
         // The whole screen is redrawn many times, to fill any terminal buffer.
         terminal.press("\x0c");
-        (group.slots() == done).then_some(())
+        (group.tickets() == done).then_some(())
     });
     let text = |spec: &String| serde_json::from_str::<serde_json::Value>(spec).unwrap()["TaskTemplate"].take();
     assert_eq!(group.specs().iter().map(text).collect::<Vec<_>>(), before.iter().map(text).collect::<Vec<_>>());
@@ -162,7 +162,7 @@ fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
     terminal.hang_up();
     assert_eq!(terminal.end(Duration::from_secs(90)), 0);
     terminal.assert_given_back();
-    assert_eq!(group.slots(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
+    assert_eq!(group.tickets(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
     // The claim was given up: another operator need not wait for it to expire.
     let other = lab.program(2);
     let history = other.run(&["history", &group.text, "--json"]).exit(0).json();

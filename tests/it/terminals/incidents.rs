@@ -136,7 +136,7 @@ fn an_engine_that_restarts_during_a_change_does_not_fail_it() {
     spare.node(node, "kill");
     spare.node(node, "start");
     let said = running.end().exit(0);
-    assert_eq!(group.slots()[0].1, "d", "{}", said.out);
+    assert_eq!(group.tickets()[0].1, "d", "{}", said.out);
     // A change does not wait for the update delay after the last task. Until the engine has, `status` lists the tasks that
     // ended during the rollout, whatever ended them.
     wait_for("the end of the engine's rollout", 30, || {

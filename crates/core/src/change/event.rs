@@ -133,7 +133,7 @@ pub enum ChangeEventKind {
         unit: usize,
         state: StepState,
     },
-    /// A step's POST is made at this version index. The slot has it, so the event is not kept.
+    /// A step's POST is made at this version index. The ticket has it, so the event is not kept.
     Announced {
         unit: usize,
         index: u64,
@@ -242,13 +242,13 @@ pub enum ChangeEventKind {
     Ended {
         /// The outcome, a terminal state.
         state: ChangeState,
-        /// The summary line that the slot keeps.
+        /// The summary line that the ticket keeps.
         text: String,
     },
 }
 
 impl ChangeEventKind {
-    /// Returns whether the change's log keeps it. Observations are too many, and the slot has the rest.
+    /// Returns whether the change's log keeps it. Observations are too many, and the ticket has the rest.
     pub fn is_kept(&self) -> bool {
         !matches!(
             self,

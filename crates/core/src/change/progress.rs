@@ -19,7 +19,7 @@ const LOG_LINES: usize = 5;
 /// The state, phases and last observation of one step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StepProgress {
-    /// The step's state, as stored in the slot.
+    /// The step's state, as stored in the ticket.
     pub state: StepState,
     /// The phases it entered, each with its start time; those of the newest direction only.
     pub phases: Vec<(StepPhase, Time)>,
@@ -153,7 +153,7 @@ impl Progress {
         plan.active().filter(|(_, step)| step.settles()).filter_map(|(at, _)| self.steps[at].up_since).max()
     }
 
-    /// Returns the question that the slot has to show.
+    /// Returns the question that the ticket has to show.
     pub fn open_question(&self, plan: &Plan) -> Option<OpenQuestion> {
         match self.asking.as_ref().or(self.left_open.as_ref()) {
             None | Some(Question::Stopped) if self.halt.is_some() => self.halt.clone(),

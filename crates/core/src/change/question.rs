@@ -87,7 +87,7 @@ pub enum Concern {
     DelayedReplica(ServiceId),
 }
 
-/// A question as the slot shows it to other operators.
+/// A question as the ticket shows it to other operators.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenQuestion {
     pub question: Question,
@@ -140,7 +140,7 @@ impl OperatorCommand {
         self == Self::RollBack && !plan.is_rollback()
     }
 
-    /// Returns the order's word, which slots and JSON store too.
+    /// Returns the order's word, which tickets and JSON store too.
     pub fn label(self) -> &'static str {
         match self {
             Self::Continue => "continue",

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
-/// The state of a change, as its slot stores it.
+/// The state of a change, as its ticket stores it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, IntoStaticStr, EnumString)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
@@ -33,7 +33,7 @@ pub enum ChangeState {
 }
 
 impl ChangeState {
-    /// Returns the state's word for screens and JSON. Stored slots have other words for three states.
+    /// Returns the state's word for screens and JSON. Stored tickets have other words for three states.
     pub fn label(self) -> &'static str {
         match self {
             Self::RolledBackByUser => "rolled-back",
@@ -43,7 +43,7 @@ impl ChangeState {
         }
     }
 
-    /// Returns the state's name as a slot stores it.
+    /// Returns the state's name as a ticket stores it.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -53,7 +53,7 @@ impl ChangeState {
         word.parse().ok()
     }
 
-    /// Returns whether the state is terminal. A terminal slot is never written again.
+    /// Returns whether the state is terminal. A terminal ticket is never written again.
     pub fn is_terminal(self) -> bool {
         !matches!(self, Self::Running | Self::Detached)
     }
@@ -67,7 +67,7 @@ pub enum HoldState {
     None,
     /// The hold is in the spec.
     Standing,
-    /// An operator has ordered its release; the slot does not say so yet.
+    /// An operator has ordered its release; the ticket does not say so yet.
     Ordered,
     Released,
     /// It was released although the probe decided nothing, so that is not asked again.

@@ -392,7 +392,7 @@ pub(super) mod tests {
     use crate::change::{ChangeRecord, ChangeState};
     use crate::history::external_deploy_detection::sighting;
     use crate::image::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
-    use crate::journal::{ChangeSlot, SlotContent};
+    use crate::journal::{ChangeTicket, TicketContent};
     use crate::plan::{ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact};
     use crate::sample;
     use crate::swarm::id::ChangeId;
@@ -429,7 +429,7 @@ pub(super) mod tests {
             let service = sample::service("web", image);
             let mut world = World::default();
             world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
-            world.apply(Observation::Slots(Vec::new()), sample::NOW);
+            world.apply(Observation::Tickets(Vec::new()), sample::NOW);
             let facts = Facts::default();
             let mut tale = Self { world, group: GroupKey::of(&service), service, facts, kind: PlanKind::Pin, seq: 0 };
             tale.seen();
@@ -463,7 +463,7 @@ pub(super) mod tests {
                 edits.push(edit(PLATFORMS, self.service.editable_fields.platforms.value.clone(), value(after)));
             }
             self.world.apply(
-                Observation::ChangeSlot(Box::new(self.slot(&change.as_str().into(), hours_ago, state))),
+                Observation::ChangeTicket(Box::new(self.ticket(&change.as_str().into(), hours_ago, state))),
                 sample::NOW,
             );
             let plan = self.plan(self.unit(&from, to, edits));
@@ -493,8 +493,8 @@ pub(super) mod tests {
             Plan { parent: self.seq - 1, steps: vec![unit], ..Plan::empty(self.group.clone(), self.kind, sample::NOW) }
         }
 
-        pub fn slot(&self, change: &ChangeId, hours_ago: i64, state: StepState) -> ChangeSlot {
-            let labels = SlotContent {
+        pub fn ticket(&self, change: &ChangeId, hours_ago: i64, state: StepState) -> ChangeTicket {
+            let labels = TicketContent {
                 group: self.group.to_string(),
                 beat: 1,
                 state: match state {
@@ -504,9 +504,9 @@ pub(super) mod tests {
                 },
                 units: vec![state],
                 at: Some(at(hours_ago)),
-                ..SlotContent::default()
+                ..TicketContent::default()
             };
-            ChangeSlot {
+            ChangeTicket {
                 config: change.to_owned().to_string(),
                 index: 1,
                 created: Some(at(hours_ago)),

@@ -86,7 +86,7 @@ pub(crate) fn has_forgotten_rollout(service: &Service) -> bool {
 
 /// Returns whether a change was taking something back when the service's last update began.
 fn asked_for_it(entry: &ChangeEntry, service: &Service) -> bool {
-    if !service.last_update().is_some_and(|at| entry.slot.was_open_at(at)) {
+    if !service.last_update().is_some_and(|at| entry.ticket.was_open_at(at)) {
         return false;
     }
     let went_back =
@@ -96,6 +96,6 @@ fn asked_for_it(entry: &ChangeEntry, service: &Service) -> bool {
             .plan
             .image_update(&service.id)
             .is_some_and(|placed| record.plan.is_rollback() || went_back(&entry.step_state(placed.at))),
-        None => entry.slot.may_be_rollback() || entry.slot.labels.units.iter().any(went_back),
+        None => entry.ticket.may_be_rollback() || entry.ticket.labels.units.iter().any(went_back),
     }
 }

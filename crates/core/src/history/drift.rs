@@ -110,7 +110,7 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     let right = past.deploys.iter().find(|deploy| is_right(&due, deploy.image)).and_then(|deploy| deploy.until);
     let by = match steps.first() {
         // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
-        Some(step) if step.image.to.image == has => DriftAuthor::Change(step.entry.slot.name()),
+        Some(step) if step.image.to.image == has => DriftAuthor::Change(step.entry.ticket.name()),
         _ => likely_author(service),
     };
     let editable_fields = fixed.map(|step| fields_after(history, service, step));
@@ -141,7 +141,7 @@ pub fn here(world: &World, group: &GroupKey, service: &Service) -> Option<Drift>
 
 /// Returns the demanded images of a group's drifted services, and adds the queries for the records that may show more.
 pub fn in_group(world: &World, group: &GroupKey, wants: &mut BTreeSet<FactQuery>) -> BTreeMap<ServiceId, String> {
-    wants.extend(world.history(group).unread_record().map(|entry| FactQuery::Record(entry.slot.change.clone())));
+    wants.extend(world.history(group).unread_record().map(|entry| FactQuery::Record(entry.ticket.change.clone())));
     let pins = in_force(group, world);
     let mut drifted = BTreeMap::new();
     for service in world.members(group).filter(|service| pins.effective(group, service).is_some()) {
@@ -184,7 +184,7 @@ pub(super) fn likely_author(service: &Service) -> DriftAuthor {
 mod tests {
     use super::*;
     use crate::history::candidates::tests::{HistorySample, at, pinned};
-    use crate::journal::ChangeSlot;
+    use crate::journal::ChangeTicket;
     use crate::pins::read;
     use crate::sample;
     use crate::swarm::{STACK_IMAGE, SpecDifference, TaskState, UpdateState, UpdateStatus};
@@ -244,8 +244,8 @@ mod tests {
             [&tale.service, &other].map(|one| of(&tale.world, &tale.group, &read("image = 'r/web:1'"), one).is_some())
         };
         assert_eq!(drifted(&tale), [true, true]);
-        let slot = ChangeSlot { seq: 2, ..tale.slot(&"change-2".into(), 1, StepState::Updating) };
-        tale.world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        let ticket = ChangeTicket { seq: 2, ..tale.ticket(&"change-2".into(), 1, StepState::Updating) };
+        tale.world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
         assert_eq!(drifted(&tale), [false, false], "before its record is read");
         tale.change(1, &pinned("2"), StepState::Updating, None);
         assert_eq!(drifted(&tale), [false, true]);

@@ -16,7 +16,7 @@ pub(super) fn fields_after(history: &GroupHistory, service: &Service, change: &S
 
 fn without_later_changes(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
     let mut fields = service.editable_fields.clone();
-    for later in history.updates_of(&service.id).take_while(|later| later.entry.slot.seq > change.entry.slot.seq) {
+    for later in history.updates_of(&service.id).take_while(|later| later.entry.ticket.seq > change.entry.ticket.seq) {
         if !matches!(later.state, StepState::Untouched | StepState::RolledBack) {
             fields = undone(&fields, &later.image.edits, &later.image.from.image);
         }

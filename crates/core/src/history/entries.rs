@@ -61,7 +61,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
         Some((group, scope)) => world.history(group).newest_first().filter(|entry| concerns(entry, scope)).collect(),
     };
     if only.is_none() {
-        changes.sort_by_key(|entry| std::cmp::Reverse((entry.slot.created, entry.slot.seq)));
+        changes.sort_by_key(|entry| std::cmp::Reverse((entry.ticket.created, entry.ticket.seq)));
     }
     let is_wanted = |event: &&ExternalEvent| {
         let is_in_scope = only.is_none_or(|(group, scope)| match event.group() {
@@ -116,7 +116,7 @@ impl<'a> HistoryEntry<'a> {
     /// Returns the time: by the leader's clock, or that of the change's owner if it is unknown; the beginning of a gap.
     pub fn at(&self) -> Option<Time> {
         match self {
-            Self::Change(entry) => entry.slot.created.or(entry.slot.labels.at),
+            Self::Change(entry) => entry.ticket.created.or(entry.ticket.labels.at),
             Self::Event(event) => Some(event.at),
             Self::Gap(gap) => gap.from,
         }
@@ -147,7 +147,7 @@ impl<'a> HistoryEntry<'a> {
     pub fn group_name(&self) -> String {
         let name = match self {
             Self::Change(entry) => {
-                entry.slot.group().map_or_else(|| entry.slot.labels.group.clone(), |group: GroupKey| group.name)
+                entry.ticket.group().map_or_else(|| entry.ticket.labels.group.clone(), |group: GroupKey| group.name)
             }
             Self::Event(event) => match &event.what {
                 ExternalEventKind::Node { name, .. } => name.clone(),
@@ -162,7 +162,7 @@ impl<'a> HistoryEntry<'a> {
     /// Returns the operator or the tool that did it; empty for a node, where that is never known.
     pub fn by(&self) -> String {
         clean(match self {
-            Self::Change(entry) => &entry.slot.labels.by,
+            Self::Change(entry) => &entry.ticket.labels.by,
             Self::Event(event) if event.by.is_empty() && event.group().is_some() && !event.is_incident() => {
                 ANOTHER_TOOL
             }
@@ -240,7 +240,7 @@ impl<'a> HistoryEntry<'a> {
         let earlier = if or_earlier { " (maybe earlier)" } else { "" };
         match self {
             Self::Change(entry) => {
-                let orders = entry.slot.labels.orders();
+                let orders = entry.ticket.labels.orders();
                 let takeover = orders.iter().rfind(|order| order.order == TAKEOVER);
                 let takeover = takeover.map(|order| format!("; taken over by {}", operator_name(&order.by)));
                 describe_change(entry, of) + &takeover.unwrap_or_default()
@@ -287,11 +287,11 @@ impl<'a> HistoryEntry<'a> {
 
 /// Describes in one line what a change did. `of` gives the words that lead in what is said of a member.
 fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
-    if entry.slot.is_foreign() {
+    if entry.ticket.is_foreign() {
         return "change of a newer pinnace".to_owned();
     }
     let Some(record) = &entry.record else {
-        return clean(&entry.slot.labels.summary);
+        return clean(&entry.ticket.labels.summary);
     };
     if record.plan.kind == PlanKind::Nodes {
         return clean(&record.plan.describe_nodes());

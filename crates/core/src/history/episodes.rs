@@ -70,7 +70,7 @@ fn takes_a_node(entry: &HistoryEntry<'_>) -> bool {
     match entry {
         HistoryEntry::Change(change) => match &change.record {
             Some(record) => record.plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)),
-            None => change.slot.may_be_drain(),
+            None => change.ticket.may_be_drain(),
         },
         HistoryEntry::Event(event) => {
             matches!(&event.what, ExternalEventKind::Node { condition, .. } if condition == "down" || condition == "drained")

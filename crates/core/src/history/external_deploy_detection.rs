@@ -95,7 +95,7 @@ pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
                 open.retain(|id| record.plan.image_step(id).is_none());
             }
             None if history.is_gone(entry) => {}
-            None => return [FactQuery::Record(entry.slot.change.clone())].into(),
+            None => return [FactQuery::Record(entry.ticket.change.clone())].into(),
         }
     }
     BTreeSet::new()
@@ -113,7 +113,7 @@ fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
                 StepState::RolledBack => &step.from.image,
                 _ => continue,
             };
-            known.entry(&step.service).or_insert((entry.slot.created, image));
+            known.entry(&step.service).or_insert((entry.ticket.created, image));
         }
     }
     for seen in history.sightings() {

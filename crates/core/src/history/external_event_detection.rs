@@ -189,13 +189,13 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
     }
     let history = world.history(&GroupKey::nodes());
     for entry in history.newest_first() {
-        let slot = &entry.slot;
-        let began = slot.created.or(slot.labels.at);
-        if slot.is_unbegun() || began.is_some_and(|began| began.since(event.at) > Duration::ZERO) {
+        let ticket = &entry.ticket;
+        let began = ticket.created.or(ticket.labels.at);
+        if ticket.is_unbegun() || began.is_some_and(|began| began.since(event.at) > Duration::ZERO) {
             continue;
         }
         let Some(record) = &entry.record else { return !history.is_gone(entry) };
-        let is_open = slot.ended().is_none_or(|ended| event.at.since(ended) <= WRITE_TOLERANCE);
+        let is_open = ticket.ended().is_none_or(|ended| event.at.since(ended) <= WRITE_TOLERANCE);
         let edits = node_edits(entry, record, id, path);
         let is = |value: &Option<Value>| value.as_ref().is_some_and(|value| value == value_then);
         if is_open && edits.iter().any(|(_, edit)| is(&edit.before) || is(&edit.after)) {
@@ -211,11 +211,11 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
 /// Returns whether a change of a node's labels was under way at this time.
 fn was_being_labelled(world: &World, node: &NodeId, at: Time) -> bool {
     world.history(&GroupKey::nodes()).newest_first().any(|entry| {
-        let slot = &entry.slot;
-        let had_begun = !slot.is_unbegun() && slot.created.or(slot.labels.at).is_some_and(|began| began <= at);
+        let ticket = &entry.ticket;
+        let had_begun = !ticket.is_unbegun() && ticket.created.or(ticket.labels.at).is_some_and(|began| began <= at);
         let mut steps = entry.record.iter().flat_map(|record| record.plan.active()).filter_map(|(_, step)| step.node());
         had_begun
-            && slot.ended().is_none_or(|ended| at.since(ended) <= WRITE_TOLERANCE)
+            && ticket.ended().is_none_or(|ended| at.since(ended) <= WRITE_TOLERANCE)
             && steps.any(|step| step.node == *node && step.edits_labels())
     })
 }
@@ -258,7 +258,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::journal::{ChangeSlot, slot_name};
+    use crate::journal::{ChangeTicket, ticket_name};
     use crate::sample;
     use crate::swarm::{Role, UpdateState, UpdateStatus};
     use crate::world::Observation;
@@ -281,7 +281,7 @@ mod tests {
         let mut world = World::default();
         world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
         world.apply(Observation::Services(vec![service]), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world
     }
 
@@ -401,12 +401,12 @@ mod tests {
     }
 
     /// A change of the service's group that was open for ten seconds, this long ago.
-    fn change(service: &Service, seq: u64, seconds: i64) -> ChangeSlot {
-        let name = slot_name(&GroupKey::of(service), seq);
+    fn change(service: &Service, seq: u64, seconds: i64) -> ChangeTicket {
+        let name = ticket_name(&GroupKey::of(service), seq);
         let labels = [("pinnace.change", "c"), ("pinnace.state", "done"), ("pinnace.units", "d")];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let slot = ChangeSlot::read(&name, 1, Some(ago(seconds)), &name, &labels).unwrap();
-        ChangeSlot { written: Some(ago(seconds - 10)), ..slot }
+        let ticket = ChangeTicket::read(&name, 1, Some(ago(seconds)), &name, &labels).unwrap();
+        ChangeTicket { written: Some(ago(seconds - 10)), ..ticket }
     }
 
     #[test]
@@ -421,7 +421,7 @@ mod tests {
         assert_eq!(first.len(), 1);
         assert_eq!(external_events(&world(job(50)), &first, sample::NOW), []);
         let mut ours = world(job(50));
-        ours.apply(Observation::Slots(vec![change(&job(50), 1, 5000)]), sample::NOW);
+        ours.apply(Observation::Tickets(vec![change(&job(50), 1, 5000)]), sample::NOW);
         assert_eq!(external_events(&ours, &[], sample::NOW), [], "the change made it, long before the election");
     }
 
@@ -444,12 +444,12 @@ mod tests {
         let early = external_events(&world, &[], sample::NOW);
         world.apply(Observation::Events(early), sample::NOW);
         assert_eq!(crate::history::history_entries(&world, None).len(), 1);
-        world.apply(Observation::Slots(vec![change(&service, 1, 505)]), sample::NOW);
+        world.apply(Observation::Tickets(vec![change(&service, 1, 505)]), sample::NOW);
         let late = crate::history::history_entries(&world, None);
         assert!(late.len() == 1 && late[0].change().is_some(), "{late:?}");
         // Number 2 was open between these two.
         let around = vec![change(&service, 1, 900), change(&service, 3, 100)];
-        world.apply(Observation::Slots(around), sample::NOW);
+        world.apply(Observation::Tickets(around), sample::NOW);
         assert_eq!(external_events(&world, &[], sample::NOW), []);
     }
 
@@ -461,7 +461,7 @@ mod tests {
         };
         let mut world = World::default();
         world.apply(Observation::Services((0..1500).map(service).collect()), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         let found = external_events(&world, world.events(), sample::NOW);
         assert_eq!(found.len(), 1500);
         world.apply(Observation::Events(found), sample::NOW);
@@ -501,10 +501,10 @@ mod tests {
                 [("pinnace.v", "1"), ("pinnace.change", "c1"), ("pinnace.state", "done"), ("pinnace.units", letters)];
             let labels: BTreeMap<String, String> =
                 labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into_iter().collect();
-            let mut slot =
-                ChangeSlot::read("id", 1, Some(ago(100)), &slot_name(&GroupKey::nodes(), 1), &labels).unwrap();
-            slot.written = Some(ago(90));
-            world.apply(Observation::Slots(vec![slot]), sample::NOW);
+            let mut ticket =
+                ChangeTicket::read("id", 1, Some(ago(100)), &ticket_name(&GroupKey::nodes(), 1), &labels).unwrap();
+            ticket.written = Some(ago(90));
+            world.apply(Observation::Tickets(vec![ticket]), sample::NOW);
             let plan = serde_json::json!({"v": 2, "id": "", "created": "", "group": "swarm/nodes", "parent": 0, "kind": "node",
             "units": [unit("active", "pause"), unit("pause", "drain")], "findings": []});
             let record = crate::change::ChangeRecord {
@@ -595,7 +595,7 @@ mod tests {
     fn listed(service: Service, seconds: i64) -> World {
         let mut world = World::default();
         world.apply(Observation::Services(vec![service]), ago(seconds));
-        world.apply(Observation::Slots(Vec::new()), ago(seconds));
+        world.apply(Observation::Tickets(Vec::new()), ago(seconds));
         world
     }
 
@@ -757,7 +757,7 @@ mod tests {
             let mut world = World::default();
             let unwatched = vec![UnwatchedTime { from: None, until: ago(600) }];
             for one in
-                [Observation::Services(Vec::new()), Observation::Slots(Vec::new()), Observation::Unwatched(unwatched)]
+                [Observation::Services(Vec::new()), Observation::Tickets(Vec::new()), Observation::Unwatched(unwatched)]
             {
                 world.apply(one, ago(100));
             }
@@ -773,9 +773,9 @@ mod tests {
         let group = GroupKey::of(service);
         let labels = [("pinnace.v", "1"), ("pinnace.change", "c1"), ("pinnace.state", "done"), ("pinnace.units", "d")];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let mut slot = ChangeSlot::read("id", 1, Some(ago(100)), &slot_name(&group, 1), &labels).unwrap();
-        slot.written = Some(ago(90));
-        world.apply(Observation::Slots(vec![slot]), sample::NOW);
+        let mut ticket = ChangeTicket::read("id", 1, Some(ago(100)), &ticket_name(&group, 1), &labels).unwrap();
+        ticket.written = Some(ago(90));
+        world.apply(Observation::Tickets(vec![ticket]), sample::NOW);
         if !is_read {
             return;
         }

@@ -140,7 +140,7 @@ fn each_stay(
                 && entry.step_state(at) == StepState::Done
                 && is_bound(world, &image.service, &step.hosts)
             {
-                note(&image.to.image, &step.hosts, entry.slot.labels.at.or(entry.slot.created));
+                note(&image.to.image, &step.hosts, entry.ticket.labels.at.or(entry.ticket.created));
             }
         }
     }

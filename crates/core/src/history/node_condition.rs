@@ -143,12 +143,12 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
     let found_other = other.map(|at| found[at].0);
     let took_task = newest_task(world, &node.id);
     let is_superseded = |entry: &ChangeEntry| {
-        let ended = entry.slot.written.or(entry.slot.created).filter(|_| entry.slot.labels.state.is_terminal());
+        let ended = entry.ticket.written.or(entry.ticket.created).filter(|_| entry.ticket.labels.state.is_terminal());
         ended.zip(found_other.max(took_task)).is_some_and(|(ended, at)| at.since(ended) > WRITE_TOLERANCE)
     };
     if let Some(entry) = entry.filter(|entry| !is_superseded(entry)) {
-        let labels = &entry.slot.labels;
-        let at = entry.slot.created.or(labels.at);
+        let labels = &entry.ticket.labels;
+        let at = entry.ticket.created.or(labels.at);
         return ConditionOrigin::Change { at, by: operator_name(&labels.by), why: labels.why.clone() };
     }
     let first = other.map_or(0, |at| at + 1);
@@ -160,10 +160,10 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
 /// the record that must be read first.
 fn newest_edit<'a>(world: &'a World, node: &Node) -> Result<Option<&'a ChangeEntry>, FactQuery> {
     let history = world.history(&GroupKey::nodes());
-    for entry in history.newest_first().filter(|entry| !entry.slot.is_unbegun()) {
+    for entry in history.newest_first().filter(|entry| !entry.ticket.is_unbegun()) {
         let Some(record) = &entry.record else {
             // A record that is gone may be the one that is looked for.
-            return if history.is_gone(entry) { Ok(None) } else { Err(FactQuery::Record(entry.slot.change.clone())) };
+            return if history.is_gone(entry) { Ok(None) } else { Err(FactQuery::Record(entry.ticket.change.clone())) };
         };
         if let Some(left) = value_left(&node_edits(entry, record, &node.id, AVAILABILITY)) {
             let is_present = left.as_ref().is_some_and(|value| value == node.availability.as_str());
@@ -178,7 +178,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::journal::{ChangeSlot, slot_name};
+    use crate::journal::{ChangeTicket, ticket_name};
     use crate::sample;
     use crate::swarm::Task;
     use crate::world::Observation;
@@ -215,8 +215,8 @@ mod tests {
             ("pinnace.why", "replace disk"),
         ];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let name = slot_name(&GroupKey::nodes(), seq);
-        let slot = ChangeSlot::read(&id, 1, Some(ago(minutes)), &name, &labels).unwrap();
+        let name = ticket_name(&GroupKey::nodes(), seq);
+        let ticket = ChangeTicket::read(&id, 1, Some(ago(minutes)), &name, &labels).unwrap();
         let unit = serde_json::json!({"object": "node", "service": "a", "service_id": "a-id", "member": "a", "node": "",
         "action": "new", "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null}, "reasons": [],
         "rest": "", "edits": [{"path": "/Availability", "before": from, "after": to}]});
@@ -225,9 +225,9 @@ mod tests {
         let plan = serde_json::from_value(plan).unwrap();
         let record =
             crate::change::ChangeRecord { v: 2, change: id.clone().into(), plan, extra: serde_json::Map::new() };
-        let slot = ChangeSlot { written: Some(ago(minutes)), ..slot };
+        let ticket = ChangeTicket { written: Some(ago(minutes)), ..ticket };
         [
-            Observation::ChangeSlot(Box::new(slot)),
+            Observation::ChangeTicket(Box::new(ticket)),
             Observation::Record { change: id.into(), record: Some(Box::new(record)) },
         ]
     }
@@ -256,7 +256,7 @@ mod tests {
             let mut world = World::default();
             let node = Node { availability: Availability::Drain, ..sample::node("a") };
             world.apply(Observation::Nodes(vec![node.clone()]), sample::NOW);
-            world.apply(Observation::Slots(Vec::new()), sample::NOW);
+            world.apply(Observation::Tickets(Vec::new()), sample::NOW);
             let is_unread = seen.len() == 1;
             for one in seen {
                 world.apply(one, sample::NOW);
@@ -281,7 +281,7 @@ mod tests {
             let mut world = World::default();
             let node = Node { availability: Availability::Drain, ..sample::node("a") };
             world.apply(Observation::Nodes(vec![node.clone()]), sample::NOW);
-            world.apply(Observation::Slots(Vec::new()), sample::NOW);
+            world.apply(Observation::Tickets(Vec::new()), sample::NOW);
             for one in change(1, 120, ("active", "drain"), "d") {
                 world.apply(one, sample::NOW);
             }
@@ -303,7 +303,7 @@ mod tests {
             node_conditions(world, &node).iter().map(|one| one.describe(sample::NOW)).collect::<Vec<_>>()
         };
         assert_eq!(told(&world), ["down, since when is not known", "paused, reading the journal …"]);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world.apply(Observation::Events(vec![found(30, "paused"), found(5, "down")]), sample::NOW);
         assert_eq!(told(&world), ["found down 5m ago", "paused for 30m or longer, by whom is not known"]);
         assert_eq!(node_conditions(&world, &sample::node("a")), []);

@@ -51,5 +51,5 @@ pub(crate) fn unread<'a>(
     entries: impl Iterator<Item = &'a ChangeEntry>,
 ) -> BTreeSet<FactQuery> {
     let unread = entries.filter(|entry| entry.record.is_none() && !history.is_gone(entry));
-    unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+    unread.map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect()
 }

@@ -19,7 +19,7 @@ pub(crate) fn pinned_by<'a>(world: &'a World, group: &GroupKey, service: &Servic
     };
     world.history(group).newest_first().find(|entry| {
         let Some(record) = entry.record.as_ref().filter(|record| record.plan.changes_pins()) else { return false };
-        entry.slot.labels.state == ChangeState::Done
+        entry.ticket.labels.state == ChangeState::Done
             && pin_in(record.plan.pins_before.as_deref()) != pin_in(record.plan.pins_after.as_deref())
     })
 }

@@ -1,7 +1,7 @@
 //! A rollback is a decision. What it took out of a service has returned if another tool deploys it again, and needs attention
 //! until a change of pinnace accepts it or brings it on purpose.
 //!
-//! A slot tells whether its change is a rollback, so only the records of rollbacks are read. Those of later changes are needed
+//! A ticket tells whether its change is a rollback, so only the records of rollbacks are read. Those of later changes are needed
 //! only once something has returned.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -100,13 +100,13 @@ struct RollbackStep<'a> {
     step: &'a ImageStep,
 }
 
-/// Returns whether the slot of a change says that it may have rolled something back.
+/// Returns whether the ticket of a change says that it may have rolled something back.
 fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
-    let labels = &entry.slot.labels;
+    let labels = &entry.ticket.labels;
     match labels.state {
-        _ if entry.slot.is_foreign() => false,
+        _ if entry.ticket.is_foreign() => false,
         ChangeState::RolledBackByUser => labels.units.contains(&StepState::RolledBack),
-        ChangeState::Done | ChangeState::Partial => entry.slot.may_be_rollback(),
+        ChangeState::Done | ChangeState::Partial => entry.ticket.may_be_rollback(),
         _ => false,
     }
 }
@@ -130,7 +130,7 @@ fn rollback_steps(history: &GroupHistory) -> impl Iterator<Item = RollbackStep<'
 }
 
 fn is_ordered_back(entry: &ChangeEntry) -> bool {
-    entry.slot.labels.state == ChangeState::RolledBackByUser
+    entry.ticket.labels.state == ChangeState::RolledBackByUser
 }
 
 /// Returns whether two references name one build. If one has no digest, a tag that may move proves nothing.
@@ -165,16 +165,17 @@ impl<'a> RollbackStep<'a> {
     }
 
     fn decision(self) -> RollbackDecision {
-        let (slot, labels) = (&self.entry.slot, &self.entry.slot.labels);
+        let (ticket, labels) = (&self.entry.ticket, &self.entry.ticket.labels);
         let (by, at, why) = if is_ordered_back(self.entry) {
-            // The reason in the slot is that of the change, and an order has none.
+            // The reason in the ticket is that of the change, and an order has none.
             let order = labels.orders().into_iter().rfind(|order| order.order == OperatorCommand::RollBack.label());
-            order
-                .map_or((String::new(), slot.written, String::new()), |order| (order.by, Some(order.at), String::new()))
+            order.map_or((String::new(), ticket.written, String::new()), |order| {
+                (order.by, Some(order.at), String::new())
+            })
         } else {
-            (labels.by.clone(), slot.created.or(labels.at), labels.why.clone())
+            (labels.by.clone(), ticket.created.or(labels.at), labels.why.clone())
         };
-        RollbackDecision { change: slot.change.clone(), by, at, why }
+        RollbackDecision { change: ticket.change.clone(), by, at, why }
     }
 
     /// A service that only went along with others has nothing against it.
@@ -183,7 +184,7 @@ impl<'a> RollbackStep<'a> {
     }
 
     fn later(self) -> impl Iterator<Item = &'a ChangeEntry> {
-        self.history.newest_first().take_while(move |entry| entry.slot.seq > self.entry.slot.seq)
+        self.history.newest_first().take_while(move |entry| entry.ticket.seq > self.entry.ticket.seq)
     }
 
     /// Returns whether a later change has a step that `brings` it to the service, or is done and `accepts` it.
@@ -195,7 +196,7 @@ impl<'a> RollbackStep<'a> {
                 !matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded)
             };
             plan.image_update(&self.step.service).filter(is_taken).is_some_and(|placed| brings(placed.image))
-                || (entry.slot.labels.state == ChangeState::Done && accepts(plan))
+                || (entry.ticket.labels.state == ChangeState::Done && accepts(plan))
         })
     }
 

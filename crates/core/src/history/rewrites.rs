@@ -28,9 +28,9 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
             || undone(&past.service.editable_fields, &step.edits, &step.from.image),
             |found| found.editable_fields.clone(),
         ),
-        source: CandidateSource::Change(entry.slot.change.clone()),
-        undoes: Some(entry.slot.change.clone()),
-        at: entry.slot.created,
+        source: CandidateSource::Change(entry.ticket.change.clone()),
+        undoes: Some(entry.ticket.change.clone()),
+        at: entry.ticket.created,
         revision: revision.cloned().map(Box::new),
     }
 }
@@ -55,10 +55,10 @@ pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service:
 
 /// Returns whether a deploy of pinnace created or removed a service at that time, or may have while its record is not read.
 pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
-    world.history(group).newest_first().any(|ChangeEntry { slot, record, .. }| {
-        let was_open = slot.created <= Some(at) && slot.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
+    world.history(group).newest_first().any(|ChangeEntry { ticket, record, .. }| {
+        let was_open = ticket.created <= Some(at) && ticket.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
         was_open
-            && record.as_ref().map_or(slot.v >= DEPLOY_VERSION, |record| {
+            && record.as_ref().map_or(ticket.v >= DEPLOY_VERSION, |record| {
                 record
                     .plan
                     .active()

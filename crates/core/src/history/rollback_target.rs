@@ -62,7 +62,7 @@ impl RollbackChoice {
     /// Parses an operator's input: the id of a change or of a revision, otherwise an image.
     pub fn read(text: &str, history: &GroupHistory) -> Self {
         match history.find(text) {
-            Some(entry) => Self::Change(entry.slot.change.clone()),
+            Some(entry) => Self::Change(entry.ticket.change.clone()),
             None if text.contains('#') => Self::Change(text.into()),
             None if is_revision_id(text) => Self::Revision(text.to_owned()),
             None => Self::Image(text.to_owned()),

@@ -173,7 +173,7 @@ impl<'a> ServiceUpdate<'a> {
     /// bring the same image: to a service that the change never reached, or from an image that it never knew.
     fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
         match (entry.step_state(at), self.edit) {
-            (StepState::Untouched, _) => !entry.slot.labels.state.is_terminal(),
+            (StepState::Untouched, _) => !entry.ticket.labels.state.is_terminal(),
             (StepState::Superseded, UpdateEdit::Image { from, .. }) => same(&step.from.image, from),
             _ => true,
         }
@@ -181,15 +181,15 @@ impl<'a> ServiceUpdate<'a> {
 
     /// Returns the end of a change that is over, if the time of the update is known to compare it with.
     fn ended(&self, entry: &ChangeEntry) -> Option<Time> {
-        if self.when.is_seen_time { None } else { entry.slot.ended() }
+        if self.when.is_seen_time { None } else { entry.ticket.ended() }
     }
 
     /// Returns whether a change was open at the time of the update, as far as that is known.
     fn may_be_of(&self, entry: &ChangeEntry, early: Duration) -> bool {
-        let began = entry.slot.created.or(entry.slot.labels.at);
+        let began = entry.ticket.created.or(entry.ticket.labels.at);
         let is_before = began.is_some_and(|began| began.since(self.when.at) > early);
         let is_after = self.ended(entry).is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE);
-        !is_before && !is_after && !entry.slot.is_unbegun()
+        !is_before && !is_after && !entry.ticket.is_unbegun()
     }
 
     /// Returns who edited fields other than the image. If the engine does not say when, the newest change of the service
@@ -200,15 +200,17 @@ impl<'a> ServiceUpdate<'a> {
         for entry in history.newest_first().filter(|entry| self.may_be_of(entry, early)) {
             let Some(record) = &entry.record else {
                 // It was read when the event was found.
-                if self.is_stored && entry.slot.ended().is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE)
+                if self.is_stored
+                    && entry.ticket.ended().is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE)
                 {
                     continue;
                 }
                 let is_gone = history.is_gone(entry);
-                return if is_gone { UpdateAuthor::Pinnace } else { UpdateAuthor::Unread(&entry.slot.change) };
+                return if is_gone { UpdateAuthor::Pinnace } else { UpdateAuthor::Unread(&entry.ticket.change) };
             };
             // The states of an open change are written after its updates.
-            let is_begun = |at| !entry.slot.labels.state.is_terminal() || entry.step_state(at) != StepState::Untouched;
+            let is_begun =
+                |at| !entry.ticket.labels.state.is_terminal() || entry.step_state(at) != StepState::Untouched;
             let of_service = record.plan.active().filter(|(_, step)| step.is_on(self.service_id));
             let mut steps = of_service.filter(|(at, _)| is_begun(*at)).peekable();
             if steps.peek().is_none() {
@@ -225,7 +227,7 @@ impl<'a> ServiceUpdate<'a> {
             }
         }
         // The change that did it may be pruned.
-        let oldest = history.newest_first().last().map(|entry| entry.slot.seq);
+        let oldest = history.newest_first().last().map(|entry| entry.ticket.seq);
         let is_pruned = !self.is_stored && self.when.is_seen_time && oldest.is_some_and(|oldest| oldest > 1);
         if is_pruned { UpdateAuthor::Pinnace } else { UpdateAuthor::AnotherClient }
     }
@@ -234,11 +236,11 @@ impl<'a> ServiceUpdate<'a> {
     pub(super) fn may_be_pruned(&self, world: &World) -> bool {
         let history: &GroupHistory = world.history(self.group);
         let mut later: Option<u64> = None;
-        for slot in history.newest_first().map(|entry| &entry.slot) {
-            if slot.created.is_none_or(|began| began <= self.when.at) {
-                return later.is_some_and(|later| later > slot.seq + 1);
+        for ticket in history.newest_first().map(|entry| &entry.ticket) {
+            if ticket.created.is_none_or(|began| began <= self.when.at) {
+                return later.is_some_and(|later| later > ticket.seq + 1);
             }
-            later = Some(slot.seq);
+            later = Some(ticket.seq);
         }
         later.is_some_and(|later| later > 1)
     }
@@ -263,7 +265,7 @@ fn edits_path(step: &Step, path: &str) -> bool {
 fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     match entry.step_state(step) {
         StepState::Superseded => false,
-        StepState::Done | StepState::Untouched => !entry.slot.labels.state.is_terminal(),
+        StepState::Done | StepState::Untouched => !entry.ticket.labels.state.is_terminal(),
         _ => true,
     }
 }

@@ -89,16 +89,16 @@ impl<'a> StackDeploy<'a> {
         let (mut deploy, mut ended) = (Self::default(), None);
         for entry in history.newest_first() {
             if entry.record.is_none() && !history.is_gone(entry) {
-                return Err([FactQuery::Record(entry.slot.change.clone())].into());
+                return Err([FactQuery::Record(entry.ticket.change.clone())].into());
             }
             if let Some(found) = Self::of_change(world, entry) {
                 if deploy.change.is_none() {
-                    (deploy, ended) = (found, entry.slot.written);
+                    (deploy, ended) = (found, entry.ticket.written);
                 } else if found.is_proposed {
                     deploy = found;
                 }
                 // A rollback that did not finish leaves the rest of a stack file's deploy to the next one.
-                if entry.slot.labels.state == ChangeState::Done
+                if entry.ticket.labels.state == ChangeState::Done
                     || entry.record.as_ref().is_some_and(|record| !record.plan.is_rollback())
                 {
                     break;
@@ -133,7 +133,7 @@ impl<'a> StackDeploy<'a> {
 
     /// `None` if the change gave no service another revision, as a restart or a scaling does.
     fn of_change(world: &'a World, entry: &'a ChangeEntry) -> Option<Self> {
-        let mut deploy = Self { change: Some(&entry.slot.change), ..Self::default() };
+        let mut deploy = Self { change: Some(&entry.ticket.change), ..Self::default() };
         for placed in entry.record.as_ref()?.plan.image_updates() {
             let Some(service) = world.services.get(&placed.image.service) else { continue };
             match entry.step_state(placed.at) {

@@ -192,8 +192,8 @@ pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<Targe
     for (at, deploy) in past.deploys.iter().enumerate() {
         if let Some(unread) = unread {
             let mut read = past.deploys[at..].iter().filter_map(|deploy| deploy.change);
-            if !read.any(|change| change.left_result() && change.entry.slot.seq > unread.slot.seq) {
-                return Some(FactQuery::Record(unread.slot.change.clone()).into());
+            if !read.any(|change| change.left_result() && change.entry.ticket.seq > unread.ticket.seq) {
+                return Some(FactQuery::Record(unread.ticket.change.clone()).into());
             }
         }
         if deploy.change.is_some_and(|change| !change.left_result()) {
@@ -225,7 +225,7 @@ fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearc
     let has_result = change.image.revisions().is_some_and(|[_, result]| world.has_parts(service, result));
     if change.is_rollback() {
         let stands = has_result && change.state == StepState::Done;
-        return stands.then(|| TargetSearch::AlreadyRolledBack(change.entry.slot.change.clone()));
+        return stands.then(|| TargetSearch::AlreadyRolledBack(change.entry.ticket.change.clone()));
     }
     let rewrite =
         change.image.rewrite.as_ref().filter(|rewrite| rewrite.has_other_parts() || !change.image.keeps_image())?;
@@ -236,11 +236,11 @@ fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearc
     if rewrite.origin_worked == Some(false) && world.is_unsettled(service) {
         return None;
     }
-    (has_result || service.last_update() <= change.entry.slot.written).then(|| before_rewrite(past, change).into())
+    (has_result || service.last_update() <= change.entry.ticket.written).then(|| before_rewrite(past, change).into())
 }
 
 fn undo_image(past: &Past<'_>, change: &ServiceChange<'_>, before: &Deploy<'_>) -> Option<TargetSearch> {
-    let id = change.entry.slot.change.clone();
+    let id = change.entry.ticket.change.clone();
     if change.state == StepState::Done && change.is_rollback() {
         return Some(TargetSearch::AlreadyRolledBack(id));
     }

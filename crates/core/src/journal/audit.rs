@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::slot::number_mistake;
-use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT};
+use super::ticket::number_mistake;
+use super::{ChangeTicket, LABEL_GROUP, LABEL_V, LOG, RECORD, TICKET};
 use crate::change::ChangeRecord;
 use crate::plan::{PlanKind, VERSION};
 use crate::swarm::{ChangeId, GroupKey};
@@ -29,17 +29,17 @@ pub struct AuditedConfig {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum AuditedContent {
-    Slot(Box<ChangeSlot>),
-    /// A slot that this version leaves out, with the reason, and the group and number of its name.
-    BadSlot {
+    Ticket(Box<ChangeTicket>),
+    /// A ticket that this version leaves out, with the reason, and the group and number of its name.
+    BadTicket {
         why: String,
         group: String,
         seq: Option<u64>,
     },
     Record(Box<ChangeRecord>),
     BadRecord(String),
-    /// Any object of a higher version; of a slot, the part that this version can read.
-    Newer(Option<Box<ChangeSlot>>),
+    /// Any object of a higher version; of a ticket, the part that this version can read.
+    Newer(Option<Box<ChangeTicket>>),
     Log,
 }
 
@@ -113,8 +113,8 @@ impl AuditedConfig {
         labels: &BTreeMap<String, String>,
         data: &[u8],
     ) -> Option<Self> {
-        let content = if name.starts_with(SLOT) {
-            slot(ChangeSlot::read(id, index, created, name, labels), name, labels, data)
+        let content = if name.starts_with(TICKET) {
+            ticket(ChangeTicket::read(id, index, created, name, labels), name, labels, data)
         } else if name.starts_with(RECORD) {
             record(data)
         } else if name.starts_with(LOG) {
@@ -126,18 +126,18 @@ impl AuditedConfig {
     }
 }
 
-fn slot(read: Option<ChangeSlot>, name: &str, labels: &BTreeMap<String, String>, data: &[u8]) -> AuditedContent {
+fn ticket(read: Option<ChangeTicket>, name: &str, labels: &BTreeMap<String, String>, data: &[u8]) -> AuditedContent {
     #[derive(serde::Deserialize)]
-    struct SlotData {
+    struct TicketData {
         change: ChangeId,
     }
     let version = labels.get(LABEL_V).and_then(|v| v.parse::<u32>().ok());
     if version.is_some_and(|v| v > VERSION) {
         return AuditedContent::Newer(read.map(Box::new));
     }
-    let (group, number) = name.trim_start_matches(SLOT).rsplit_once('.').unwrap_or_default();
+    let (group, number) = name.trim_start_matches(TICKET).rsplit_once('.').unwrap_or_default();
     let text = labels.get("pinnace.text").and_then(|text| GroupKey::parse(text));
-    let change = serde_json::from_slice::<SlotData>(data).map(|data| data.change);
+    let change = serde_json::from_slice::<TicketData>(data).map(|data| data.change);
     let is_of_group =
         labels.get(LABEL_GROUP).is_some_and(|hash| hash == group) && text.is_some_and(|text| text.hash() == group);
     let why = match (number_mistake(number), change, read) {
@@ -149,9 +149,9 @@ fn slot(read: Option<ChangeSlot>, name: &str, labels: &BTreeMap<String, String>,
             "its labels and its data name different changes".to_owned()
         }
         (.., None) => "it cannot be read".to_owned(),
-        (.., Some(slot)) => return AuditedContent::Slot(Box::new(slot)),
+        (.., Some(ticket)) => return AuditedContent::Ticket(Box::new(ticket)),
     };
-    AuditedContent::BadSlot { why, group: group.to_owned(), seq: number.parse().ok() }
+    AuditedContent::BadTicket { why, group: group.to_owned(), seq: number.parse().ok() }
 }
 
 fn record(data: &[u8]) -> AuditedContent {
@@ -176,30 +176,32 @@ pub fn audit(
     known: impl Fn(&str) -> Option<ChangeRecord>,
 ) -> Vec<FaultyEntry> {
     let (changes, numbers) = (BTreeSet::new(), BTreeMap::new());
-    let mut audit = Audit { slots: BTreeMap::new(), records: BTreeMap::new(), changes, numbers, place, known };
+    let mut audit = Audit { tickets: BTreeMap::new(), records: BTreeMap::new(), changes, numbers, place, known };
     for one in stored {
-        if let AuditedContent::Slot(slot) = &one.content {
-            audit.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
+        if let AuditedContent::Ticket(ticket) = &one.content {
+            audit.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (one, ticket));
         }
-        if let AuditedContent::Slot(slot) | AuditedContent::Newer(Some(slot)) = &one.content {
-            audit.changes.insert(&slot.change);
-            let newest = audit.numbers.entry(&slot.group_hash).or_default();
-            *newest = slot.seq.max(*newest);
+        if let AuditedContent::Ticket(ticket) | AuditedContent::Newer(Some(ticket)) = &one.content {
+            audit.changes.insert(&ticket.change);
+            let newest = audit.numbers.entry(&ticket.group_hash).or_default();
+            *newest = ticket.seq.max(*newest);
         } else if let Some(change) = one.name.strip_prefix(RECORD) {
             audit.records.insert(change, one);
         }
     }
 
     let mut found: Vec<FaultyEntry> = stored.iter().filter_map(|config| audit.fault(config)).collect();
-    found.extend(audit.slots.values().flat_map(BTreeMap::values).filter_map(|(_, slot)| audit.without_record(slot)));
+    found.extend(
+        audit.tickets.values().flat_map(BTreeMap::values).filter_map(|(_, ticket)| audit.without_record(ticket)),
+    );
     found.sort_by(|one, other| one.config.cmp(&other.config));
     found
 }
 
 struct Audit<'a, F> {
-    slots: BTreeMap<&'a str, BTreeMap<u64, (&'a AuditedConfig, &'a ChangeSlot)>>,
+    tickets: BTreeMap<&'a str, BTreeMap<u64, (&'a AuditedConfig, &'a ChangeTicket)>>,
     records: BTreeMap<&'a str, &'a AuditedConfig>,
-    /// The changes that a slot names, also one of a newer pinnace: its record may have the format of this version.
+    /// The changes that a ticket names, also one of a newer pinnace: its record may have the format of this version.
     changes: BTreeSet<&'a str>,
     /// The newest number of each group, by the hash of its text.
     numbers: BTreeMap<&'a str, u64>,
@@ -208,9 +210,13 @@ struct Audit<'a, F> {
 }
 
 impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
-    /// Returns the slots of a change that its record describes, or all of them if the record cannot be read.
-    fn slots_of(&self, change: &str) -> impl Iterator<Item = &'a ChangeSlot> {
-        self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| *slot).filter(move |slot| slot.change == change)
+    /// Returns the tickets of a change that its record describes, or all of them if the record cannot be read.
+    fn tickets_of(&self, change: &str) -> impl Iterator<Item = &'a ChangeTicket> {
+        self.tickets
+            .values()
+            .flat_map(BTreeMap::values)
+            .map(|(_, ticket)| *ticket)
+            .filter(move |ticket| ticket.change == change)
     }
 
     fn newest(&self, group: &str) -> u64 {
@@ -218,10 +224,14 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
     }
 
     /// Returns whether a change's pins are in force: it is the newest of its group that is done.
-    fn is_in_force(&self, slot: &ChangeSlot) -> bool {
+    fn is_in_force(&self, ticket: &ChangeTicket) -> bool {
         use crate::change::ChangeState::Done;
-        let slots = self.slots.get(slot.group_hash.as_str()).into_iter().flat_map(|slots| slots.values().rev());
-        slots.map(|(_, slot)| *slot).find(|slot| slot.labels.state == Done).is_some_and(|newest| newest.seq == slot.seq)
+        let tickets =
+            self.tickets.get(ticket.group_hash.as_str()).into_iter().flat_map(|tickets| tickets.values().rev());
+        tickets
+            .map(|(_, ticket)| *ticket)
+            .find(|ticket| ticket.labels.state == Done)
+            .is_some_and(|newest| newest.seq == ticket.seq)
     }
 
     fn fault(&self, one: &AuditedConfig) -> Option<FaultyEntry> {
@@ -231,12 +241,12 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 "this version cannot interpret it".to_owned(),
                 JournalRepair::Keep(UPDATE.to_owned()),
             ),
-            AuditedContent::BadSlot { why, group, seq } => {
+            AuditedContent::BadTicket { why, group, seq } => {
                 let is_next = *seq == Some(self.newest(group) + 1);
                 let harm = if is_next { "no change of its group can begin: it has the next number" } else { NO_HARM };
                 (why.clone(), harm.to_owned(), JournalRepair::Remove)
             }
-            AuditedContent::Slot(slot) => self.misplaced(slot)?,
+            AuditedContent::Ticket(ticket) => self.misplaced(ticket)?,
             AuditedContent::BadRecord(why) => self.bad_record(one, why),
             AuditedContent::Record(record) => {
                 // A record whose claim was refused goes with the next change; nothing removes one that no change can claim.
@@ -257,40 +267,40 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         Some(FaultyEntry { config: one.name.clone(), stored, why, harm, repair })
     }
 
-    /// Returns the fault of a slot whose record is that of another change.
-    fn misplaced(&self, slot: &ChangeSlot) -> Option<(String, String, JournalRepair)> {
-        let AuditedContent::Record(record) = &self.records.get(slot.change.as_str())?.content else { return None };
-        (!slot.is_described_by(record)).then(|| {
+    /// Returns the fault of a ticket whose record is that of another change.
+    fn misplaced(&self, ticket: &ChangeTicket) -> Option<(String, String, JournalRepair)> {
+        let AuditedContent::Record(record) = &self.records.get(ticket.change.as_str())?.content else { return None };
+        (!ticket.is_described_by(record)).then(|| {
             let of = &record.plan;
             let why = format!("it names the record of change {} of {}", of.parent.saturating_add(1), of.group);
-            let is_in_force = self.is_in_force(slot);
-            // If the record has a slot of its own, this one is a copy. Otherwise the record may be the false one.
-            let is_copy = self.slots_of(&slot.change).any(|other| other.is_described_by(record));
-            let repair = if is_copy || (slot.labels.state.is_terminal() && !is_in_force) {
+            let is_in_force = self.is_in_force(ticket);
+            // If the record has a ticket of its own, this one is a copy. Otherwise the record may be the false one.
+            let is_copy = self.tickets_of(&ticket.change).any(|other| other.is_described_by(record));
+            let repair = if is_copy || (ticket.labels.state.is_terminal() && !is_in_force) {
                 JournalRepair::Remove
             } else {
-                let config = format!("{SLOT}{}.{}", slot.group_hash, slot.seq);
+                let config = format!("{TICKET}{}.{}", ticket.group_hash, ticket.seq);
                 self.place.by_hand(&config, "it may be a running change, or have the pins in force")
             };
-            (why, harm_of(slot, is_in_force), repair)
+            (why, harm_of(ticket, is_in_force), repair)
         })
     }
 
     fn bad_record(&self, one: &AuditedConfig, why: &str) -> (String, String, JournalRepair) {
         let change = one.name.trim_start_matches(RECORD);
         let why = format!("it cannot be read: {why}");
-        // Of several slots that name it, the one that matters most decides.
-        let weight = |slot: &&ChangeSlot| (!slot.labels.state.is_terminal(), self.is_in_force(slot));
-        let Some(slot) = self.slots_of(change).max_by_key(weight) else {
+        // Of several tickets that name it, the one that matters most decides.
+        let weight = |ticket: &&ChangeTicket| (!ticket.labels.state.is_terminal(), self.is_in_force(ticket));
+        let Some(ticket) = self.tickets_of(change).max_by_key(weight) else {
             let is_newer = self.changes.contains(change);
             let repair = if is_newer { JournalRepair::Keep(UPDATE.to_owned()) } else { JournalRepair::Remove };
             return (why, NO_HARM.to_owned(), repair);
         };
-        let is_in_force = self.is_in_force(slot);
-        let harm = harm_of(slot, is_in_force);
-        let repair = match (self.known)(change).filter(|record| slot.is_described_by(record)) {
+        let is_in_force = self.is_in_force(ticket);
+        let harm = harm_of(ticket, is_in_force);
+        let repair = match (self.known)(change).filter(|record| ticket.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
-            None if !slot.labels.state.is_terminal() => self.place.by_hand(&one.name, "its change may be running"),
+            None if !ticket.labels.state.is_terminal() => self.place.by_hand(&one.name, "its change may be running"),
             None if is_in_force => {
                 self.place.by_hand(&one.name, "it has the pins in force: without it the group starts without pins")
             }
@@ -300,26 +310,26 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
     }
 
     /// Returns the fault of a change without a record.
-    fn without_record(&self, slot: &ChangeSlot) -> Option<FaultyEntry> {
-        if self.records.contains_key(slot.change.as_str()) {
+    fn without_record(&self, ticket: &ChangeTicket) -> Option<FaultyEntry> {
+        if self.records.contains_key(ticket.change.as_str()) {
             return None;
         }
-        let repair = match (self.known)(&slot.change).filter(|record| slot.is_described_by(record)) {
+        let repair = match (self.known)(&ticket.change).filter(|record| ticket.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
-            None if slot.labels.state.is_terminal() || slot.is_unbegun() => {
+            None if ticket.labels.state.is_terminal() || ticket.is_unbegun() => {
                 JournalRepair::Keep("nothing needs to be done: it is removed with the other old changes".to_owned())
             }
             None => JournalRepair::Keep(format!(
                 "run `pinnace journal repair` where it was started (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, fix its services, and remove it with {}",
-                slot.labels.by,
-                self.place.remove(&format!("{SLOT}{}.{}", slot.group_hash, slot.seq))
+                ticket.labels.by,
+                self.place.remove(&format!("{TICKET}{}.{}", ticket.group_hash, ticket.seq))
             )),
         };
         Some(FaultyEntry {
-            config: format!("{RECORD}{}", slot.change),
+            config: format!("{RECORD}{}", ticket.change),
             stored: None,
-            why: format!("it does not exist, and change {} of {} needs it", slot.seq, slot.labels.group),
-            harm: harm_of(slot, self.is_in_force(slot)),
+            why: format!("it does not exist, and change {} of {} needs it", ticket.seq, ticket.labels.group),
+            harm: harm_of(ticket, self.is_in_force(ticket)),
             repair,
         })
     }
@@ -330,14 +340,14 @@ const NO_HARM: &str = "nothing but the space that it takes: pinnace leaves it ou
 const UPDATE: &str = "update this pinnace: it does not touch the entries of a newer one";
 
 /// Describes what a change without a readable record harms.
-fn harm_of(slot: &ChangeSlot, is_in_force: bool) -> String {
-    let group = &slot.labels.group;
-    if !slot.labels.state.is_terminal() {
+fn harm_of(ticket: &ChangeTicket, is_in_force: bool) -> String {
+    let group = &ticket.labels.group;
+    if !ticket.labels.state.is_terminal() {
         format!("{group} takes no other change before this one has ended, and it cannot be resumed")
     } else if is_in_force {
         format!("the pins in force of {group} are not known")
     } else {
-        format!("the history shows change {} of {group} without its services", slot.seq)
+        format!("the history shows change {} of {group} without its services", ticket.seq)
     }
 }
 
@@ -347,7 +357,7 @@ mod tests {
 
     use super::*;
     use crate::change::ChangeState;
-    use crate::journal::{SlotContent, slot_name};
+    use crate::journal::{TicketContent, ticket_name};
     use crate::plan::{Plan, StepState};
 
     fn group() -> GroupKey {
@@ -358,25 +368,25 @@ mod tests {
         format!("change-{seq}")
     }
 
-    /// A slot as pinnace writes it, changed by `edit` before it is stored.
-    fn slot_with(seq: u64, state: ChangeState, edit: impl FnOnce(&mut BTreeMap<String, String>)) -> AuditedConfig {
-        let labels = SlotContent {
+    /// A ticket as pinnace writes it, changed by `edit` before it is stored.
+    fn ticket_with(seq: u64, state: ChangeState, edit: impl FnOnce(&mut BTreeMap<String, String>)) -> AuditedConfig {
+        let labels = TicketContent {
             group: group().to_string(),
             beat: 1,
             state,
             units: vec![StepState::Updating],
             by: "ann on host-1".into(),
-            ..SlotContent::default()
+            ..TicketContent::default()
         };
         let mut labels = labels.write(VERSION, &group().hash(), &change(seq));
         edit(&mut labels);
         let data = format!(r#"{{"v":1,"change":"{}"}}"#, change(seq));
-        let name = slot_name(&group(), seq);
+        let name = ticket_name(&group(), seq);
         AuditedConfig::read(&name, 1, None, &name, &labels, data.as_bytes()).unwrap()
     }
 
-    fn slot(seq: u64, state: ChangeState) -> AuditedConfig {
-        slot_with(seq, state, |_| ())
+    fn ticket(seq: u64, state: ChangeState) -> AuditedConfig {
+        ticket_with(seq, state, |_| ())
     }
 
     fn record_of(seq: u64) -> ChangeRecord {
@@ -420,7 +430,7 @@ mod tests {
     #[test]
     fn a_sound_journal_has_no_faults() {
         use ChangeState::{Done, Running};
-        let sound = [slot(1, Done), record(1), slot(2, Running), record(2), record(3)];
+        let sound = [ticket(1, Done), record(1), ticket(2, Running), record(2), record(3)];
         assert_eq!(faults(&sound, &[]), [], "record 3 is about to be claimed");
     }
 
@@ -428,27 +438,28 @@ mod tests {
     fn what_may_run_or_has_the_pins_in_force_is_never_removed() {
         use ChangeState::{Done, Failed, Running};
         let bad = |seq: u64| stored(&change(seq).as_str().into(), b"not json");
-        let all = [slot(1, Done), bad(1), slot(2, Done), bad(2), slot(3, Failed), bad(3), slot(4, Running), bad(4)];
+        let all =
+            [ticket(1, Done), bad(1), ticket(2, Done), bad(2), ticket(3, Failed), bad(3), ticket(4, Running), bad(4)];
         let row = |config: &str, word| (config.to_owned(), word);
         assert_eq!(
             faults(&all, &[]),
             [row("change-1", "remove"), row("change-2", "keep"), row("change-3", "remove"), row("change-4", "keep")]
         );
         assert!(faults(&all, &[1, 2, 3, 4]).iter().all(|(_, word)| *word == "restore"), "this machine has the records");
-        let alone = [slot(1, Done), slot(2, Running)];
+        let alone = [ticket(1, Done), ticket(2, Running)];
         assert_eq!(faults(&alone, &[2]), [row("change-1", "keep"), row("change-2", "restore")]);
     }
 
     #[test]
     fn what_contradicts_other_entries_is_removed() {
         use ChangeState::Done;
-        let good = [slot(1, Done), record(1), slot(2, Done), record(2)];
-        let newer = slot_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
+        let good = [ticket(1, Done), record(1), ticket(2, Done), record(2)];
+        let newer = ticket_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
         for (entry, word) in [
-            (slot_with(3, Done, BTreeMap::clear), "remove"),
-            (slot_with(3, Done, |labels| drop(labels.insert(LABEL_GROUP.into(), "0".into()))), "remove"),
-            (slot_with(3, Done, |labels| drop(labels.insert("pinnace.text".into(), "stack/other".into()))), "remove"),
-            (slot_with(3, Done, |labels| drop(labels.insert("pinnace.change".into(), change(2)))), "remove"),
+            (ticket_with(3, Done, BTreeMap::clear), "remove"),
+            (ticket_with(3, Done, |labels| drop(labels.insert(LABEL_GROUP.into(), "0".into()))), "remove"),
+            (ticket_with(3, Done, |labels| drop(labels.insert("pinnace.text".into(), "stack/other".into()))), "remove"),
+            (ticket_with(3, Done, |labels| drop(labels.insert("pinnace.change".into(), change(2)))), "remove"),
             (newer, "keep"),
             (stored(&"x".into(), br#"{"v":99}"#), "keep"),
             (stored(&"x".into(), "[".repeat(500).as_bytes()), "remove"),
@@ -459,7 +470,7 @@ mod tests {
             assert_eq!(found.iter().map(|(_, word)| *word).collect::<Vec<_>>(), [word], "{entry:?}");
         }
         for number in ["18446744073709551615", "9007199254740991", "03", "0", "x"] {
-            let name = format!("{SLOT}{}.{number}", group().hash());
+            let name = format!("{TICKET}{}.{number}", group().hash());
             let labels = BTreeMap::from([(LABEL_V.to_owned(), "1".to_owned())]);
             let odd = AuditedConfig::read(&name, 1, None, &name, &labels, b"{}").unwrap();
             assert_eq!(faults(&[&good[..], &[odd]].concat(), &[]), [(number.to_owned(), "remove")]);
@@ -469,10 +480,10 @@ mod tests {
     #[test]
     fn records_of_a_newer_pinnace_stay_also_in_the_format_of_this_one() {
         use ChangeState::{Done, Running};
-        let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
+        let newer = |seq, state| ticket_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
         let bad = stored(&change(4).as_str().into(), b"not json");
         let all =
-            [slot(1, Done), record(1), newer(2, Done), record(2), newer(3, Done), record(3), newer(4, Running), bad];
+            [ticket(1, Done), record(1), newer(2, Done), record(2), newer(3, Done), record(3), newer(4, Running), bad];
         let row = |config: &str| (config.to_owned(), "keep");
         assert_eq!(faults(&all, &[]), [row("change-4"), row("2"), row("3"), row("4")]);
     }
@@ -483,7 +494,7 @@ mod tests {
         let other = ChangeRecord { change: change(2).into(), ..record_of(9) };
         let other = stored(&change(2).as_str().into(), &serde_json::to_vec(&other).unwrap());
         for (state, word) in [(Running, "keep"), (Done, "keep"), (Failed, "remove")] {
-            let all = [slot(1, Done), record(1), slot(2, state), other.clone()];
+            let all = [ticket(1, Done), record(1), ticket(2, state), other.clone()];
             assert_eq!(faults(&all, &[]), [("2".to_owned(), word)], "{state:?}");
         }
     }
@@ -501,7 +512,7 @@ mod tests {
             let data = serde_json::to_vec(&record_of(seq)).unwrap();
             AuditedConfig::read(&name, 1, None, &name, &BTreeMap::new(), &data).unwrap()
         };
-        let done = [slot(1, ChangeState::Done), slot(2, ChangeState::Done), own(1), own(2)];
+        let done = [ticket(1, ChangeState::Done), ticket(2, ChangeState::Done), own(1), own(2)];
         let faults = |seq| audit(&[&done[..], &[record(seq)]].concat(), &JournalPlace::Swarm, |_| None);
         assert_eq!((faults(2), faults(3)), (Vec::new(), Vec::new()));
         assert_eq!(faults(9).len(), 1, "no change can claim it");

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::change::{ChangeRecord, Concern};
 use crate::finding::Code;
-use crate::journal::{ChangeSlot, SlotContent};
+use crate::journal::{ChangeTicket, TicketContent};
 use crate::plan::{Plan, Step};
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, ServiceId};
 use crate::text::clean;
@@ -25,23 +25,23 @@ impl Interference {
     pub fn of_change(
         group: &GroupKey,
         steps: &[Step],
-        slot: &ChangeSlot,
+        ticket: &ChangeTicket,
         record: Option<&ChangeRecord>,
     ) -> Option<Self> {
         let is_shared = match record {
             Some(record) => !touched_services(steps).is_disjoint(&touched_services(&record.plan.steps)),
             None if group.kind == GroupKind::Nodes => {
-                steps.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
+                steps.iter().flat_map(Step::forecast).any(|task| task.group.hash() == ticket.group_hash)
             }
             None => !steps.is_empty(),
         };
-        if !may_touch(group, slot) || !is_shared {
+        if !may_touch(group, ticket) || !is_shared {
             return None;
         }
-        let SlotContent { by, state, .. } = &slot.labels;
+        let TicketContent { by, state, .. } = &ticket.labels;
         let text =
-            format!("change {} by {by} is not finished ({}), and touches the same tasks", slot.name(), state.label());
-        Some(Self { concern: Concern::OtherChange(slot.change.clone()), text: clean(&text) })
+            format!("change {} by {by} is not finished ({}), and touches the same tasks", ticket.name(), state.label());
+        Some(Self { concern: Concern::OtherChange(ticket.change.clone()), text: clean(&text) })
     }
 
     /// Returns an interference for each host of a step's tasks that runs none now: it was drained, is down or left the swarm.
@@ -70,10 +70,10 @@ impl Plan {
 
 /// Returns whether an unfinished change can touch tasks of a group's plan: one of the two changes nodes, the other does
 /// not. A change that was released before its first update does nothing.
-pub fn may_touch(group: &GroupKey, slot: &ChangeSlot) -> bool {
-    let is_released = slot.labels.owner.is_empty() && slot.is_unbegun();
-    let is_of_nodes = slot.group_hash == GroupKey::nodes().hash();
-    !slot.labels.state.is_terminal() && !is_released && is_of_nodes != (group.kind == GroupKind::Nodes)
+pub fn may_touch(group: &GroupKey, ticket: &ChangeTicket) -> bool {
+    let is_released = ticket.labels.owner.is_empty() && ticket.is_unbegun();
+    let is_of_nodes = ticket.group_hash == GroupKey::nodes().hash();
+    !ticket.labels.state.is_terminal() && !is_released && is_of_nodes != (group.kind == GroupKind::Nodes)
 }
 
 /// Returns the ids of the services whose tasks some steps replace, stop or start.
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use crate::change::ChangeState;
     use crate::finding::Code;
-    use crate::journal::{SlotContent, slot_name};
+    use crate::journal::{TicketContent, ticket_name};
     use crate::plan::{Goal, NodeAction, Plan, PlanOptions, ReplicaTarget, StepState};
     use crate::planner::PlanDraft;
     use crate::sample;
@@ -99,7 +99,7 @@ mod tests {
         world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
         let [web, api] = ["web", "api"].map(|name| sample::service(name, "r/a:1"));
         world.apply(Observation::Services(vec![web.clone(), api.clone()]), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         for (service, node) in [(web, "a"), (api, "b")] {
             assert_eq!(service.mode, ServiceMode::Replicated(1));
             let task = sample::task(&service.name, &service, node, TaskState::Running, 60);
@@ -121,17 +121,17 @@ mod tests {
         Goal::Scale { group, replicas: [(service.to_owned(), ReplicaTarget::Count(to))].into() }
     }
 
-    fn slot(plan: &Plan, state: ChangeState, owner: &str) -> ChangeSlot {
-        let labels = SlotContent {
+    fn ticket(plan: &Plan, state: ChangeState, owner: &str) -> ChangeTicket {
+        let labels = TicketContent {
             group: plan.group.to_string(),
             owner: owner.to_owned(),
             state,
             units: vec![StepState::Untouched; plan.steps.len()],
             by: "ann".into(),
-            ..SlotContent::default()
+            ..TicketContent::default()
         };
         let written = labels.write(plan.v, &plan.group.hash(), "0199");
-        ChangeSlot::read("config", 1, None, &slot_name(&plan.group, 1), &written).unwrap()
+        ChangeTicket::read("config", 1, None, &ticket_name(&plan.group, 1), &written).unwrap()
     }
 
     #[test]
@@ -152,8 +152,8 @@ mod tests {
             let (mut world, context) = (world(), format!("{open:?} {state:?}, then {goal:?}"));
             let plan = planned(&world, &open).plan;
             assert!(plan.active().next().is_some(), "{context}");
-            let slot = slot(&plan, state, owner);
-            world.apply(Observation::Slots(vec![slot.clone()]), sample::NOW);
+            let ticket = ticket(&plan, state, owner);
+            world.apply(Observation::Tickets(vec![ticket.clone()]), sample::NOW);
             let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
             let wants = planned(&world, &goal).wants;
             assert!(!wants.is_empty() || !is_shared, "its record is read first: {context}");
@@ -162,11 +162,11 @@ mod tests {
             let draft = planned(&world, &goal);
             assert_eq!(draft.wants, [].into(), "{context}");
             let finding = draft.plan.findings.iter().find(|finding| finding.is(Code::ConcurrentChange));
-            let found = Interference::of_change(goal.group(), &draft.plan.steps, &slot, Some(&record));
+            let found = Interference::of_change(goal.group(), &draft.plan.steps, &ticket, Some(&record));
             assert_eq!((finding.is_some(), found.is_some()), (is_shared, is_shared), "{context}");
             if let (Some(finding), Some(found)) = (finding, found) {
                 assert_eq!(found.text, finding.message);
-                assert_eq!(draft.plan.concurrent, std::slice::from_ref(&slot.change));
+                assert_eq!(draft.plan.concurrent, std::slice::from_ref(&ticket.change));
             }
         }
     }
@@ -176,8 +176,8 @@ mod tests {
         let mut world = world();
         let plan = planned(&world, &scale("web", 2)).plan;
         let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
-        let slot = slot(&record.plan, ChangeState::Running, "x");
-        world.apply(Observation::Slots(vec![slot]), sample::NOW);
+        let ticket = ticket(&record.plan, ChangeState::Running, "x");
+        world.apply(Observation::Tickets(vec![ticket]), sample::NOW);
         world.apply(Observation::Record { change: "0199".into(), record: Some(Box::new(record)) }, sample::NOW);
         let web = world.services["web-id"].clone();
         let mut old = world.tasks(&"web-id".into())[0].clone();

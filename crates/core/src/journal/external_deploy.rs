@@ -2,7 +2,7 @@
 //! observed.
 //!
 //! A record of kind `seen` holds the observations of one group at one time, one step per service. It has no
-//! slot, because nothing was changed and nothing was claimed. A watching console writes the same record to
+//! ticket, because nothing was changed and nothing was claimed. A watching console writes the same record to
 //! its local log.
 
 use serde_json::Value;

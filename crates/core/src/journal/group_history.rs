@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{ChangeRecord, ChangeState};
-use crate::journal::{ChangeSlot, ExternalDeploy, RECORD, STILL};
+use crate::journal::{ChangeTicket, ExternalDeploy, RECORD, STILL};
 use crate::plan::StepState;
 use crate::swarm::{ChangeId, ServiceId};
 use crate::text::{clean, join_names};
 use crate::time::Time;
 
-impl ChangeSlot {
+impl ChangeTicket {
     pub(crate) fn ended(&self) -> Option<Time> {
         if self.labels.state.is_terminal() { self.written } else { None }
     }
@@ -25,11 +25,11 @@ impl ChangeSlot {
     }
 }
 
-/// One change of a group: its slot, its record once it was read, and what is known of its owner.
+/// One change of a group: its ticket, its record once it was read, and what is known of its owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeEntry {
-    /// The change's slot, as last read.
-    pub slot: ChangeSlot,
+    /// The change's ticket, as last read.
+    pub ticket: ChangeTicket,
     /// The change's record; `None` if it was not read yet, or no longer exists.
     pub record: Option<ChangeRecord>,
     /// The ownership; it only means something until the change has ended.
@@ -38,22 +38,22 @@ pub struct ChangeEntry {
 
 impl ChangeEntry {
     /// Keeps what `old` knew if it is the same change. `now` is `None` if the leader's clock is not known.
-    fn new(slot: ChangeSlot, old: Option<Self>, now: Option<Time>) -> Self {
-        let old = old.filter(|old| old.slot.change == slot.change);
+    fn new(ticket: ChangeTicket, old: Option<Self>, now: Option<Time>) -> Self {
+        let old = old.filter(|old| old.ticket.change == ticket.change);
         let owner = match &old {
-            _ if slot.labels.owner.is_empty() => OwnerState::Released,
-            Some(old) if (&old.slot.config, old.slot.index) == (&slot.config, slot.index) => old.owner,
-            None if now.is_some_and(|now| slot.is_overdue(now)) => OwnerState::Overdue,
+            _ if ticket.labels.owner.is_empty() => OwnerState::Released,
+            Some(old) if (&old.ticket.config, old.ticket.index) == (&ticket.config, ticket.index) => old.owner,
+            None if now.is_some_and(|now| ticket.is_overdue(now)) => OwnerState::Overdue,
             // A write since the last look is a sign of life, whatever the clocks say.
             _ => OwnerState::Owned,
         };
-        Self { record: old.and_then(|old| old.record), slot, owner }
+        Self { record: old.and_then(|old| old.record), ticket, owner }
     }
 
     /// Returns the number of services that the change updates; before the record is read, the number of
-    /// steps in the slot.
+    /// steps in the ticket.
     pub fn units(&self) -> usize {
-        self.record.as_ref().map_or(self.slot.labels.units.len(), |record| record.plan.active().count())
+        self.record.as_ref().map_or(self.ticket.labels.units.len(), |record| record.plan.active().count())
     }
 
     /// Returns the outcome in one word, for people: as the journal has it, but `unfinished` for a change that nobody is
@@ -64,14 +64,14 @@ impl ChangeEntry {
 
     /// Returns the outcome as the journal has it, for programs: the state, or `newer` if a newer pinnace made the change.
     pub fn journaled_outcome(&self) -> &'static str {
-        if self.slot.is_foreign() { "newer" } else { self.slot.labels.state.label() }
+        if self.ticket.is_foreign() { "newer" } else { self.ticket.labels.state.label() }
     }
 
     /// Returns why nobody is known to carry out a change that has not ended: `none` without an owner, `unresponsive` for one
     /// without a sign of life. `None` for all other changes.
     pub fn missing_owner(&self) -> Option<&'static str> {
         match self.owner {
-            _ if self.slot.is_foreign() || self.slot.labels.state.is_terminal() => None,
+            _ if self.ticket.is_foreign() || self.ticket.labels.state.is_terminal() => None,
             OwnerState::Owned => None,
             OwnerState::Overdue | OwnerState::Unresponsive => Some("unresponsive"),
             OwnerState::Released => Some("none"),
@@ -80,22 +80,22 @@ impl ChangeEntry {
 
     /// Returns whether the change ended and left nothing of its edits: it failed, or was rolled back or abandoned.
     pub fn left_nothing(&self) -> bool {
-        matches!(self.slot.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
+        matches!(self.ticket.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
     }
 
-    /// Returns whether a step failed by itself; `None` if the slot does not say, because the order of the steps shows it.
+    /// Returns whether a step failed by itself; `None` if the ticket does not say, because the order of the steps shows it.
     pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
-        self.record.as_ref()?.plan.names_culprits().then(|| self.slot.labels.has_failed(step))
+        self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_failed(step))
     }
 
     /// Returns whether a step changed its object, and took that back.
     pub(crate) fn went_back(&self, step: usize) -> bool {
-        self.step_state(step) == StepState::RolledBack && !self.slot.labels.is_refused(step)
+        self.step_state(step) == StepState::RolledBack && !self.ticket.labels.is_refused(step)
     }
 
-    /// Returns a step's state; `Untouched` if the slot does not list the step.
+    /// Returns a step's state; `Untouched` if the ticket does not list the step.
     pub fn step_state(&self, step: usize) -> StepState {
-        self.slot.labels.units.get(step).copied().unwrap_or(StepState::Untouched)
+        self.ticket.labels.units.get(step).copied().unwrap_or(StepState::Untouched)
     }
 }
 
@@ -132,7 +132,7 @@ pub struct GroupHistory {
     gone: BTreeSet<ChangeId>,
     /// The records that exist and cannot be read, by the ids of their changes.
     unreadable: BTreeMap<ChangeId, UnreadableRecord>,
-    /// The records that belong to another change than the slot that names them, by the number of the slot; each with its
+    /// The records that belong to another change than the ticket that names them, by the number of the ticket; each with its
     /// change.
     misplaced: BTreeMap<u64, (ChangeId, UnreadableRecord)>,
     /// The external deploys, newest first; `None` until they were read.
@@ -149,24 +149,24 @@ impl GroupHistory {
         step.is_some_and(|step| step.image.fared.is_job) || seen.is_some_and(|seen| seen.is_job)
     }
 
-    /// Adds or replaces a slot that was read at `now`; a record already known for the same change is kept.
-    pub(crate) fn learn_slot(&mut self, slot: ChangeSlot, now: Option<Time>) {
-        let old = self.entries.remove(&slot.seq);
-        self.entries.insert(slot.seq, ChangeEntry::new(slot, old, now));
+    /// Adds or replaces a ticket that was read at `now`; a record already known for the same change is kept.
+    pub(crate) fn learn_ticket(&mut self, ticket: ChangeTicket, now: Option<Time>) {
+        let old = self.entries.remove(&ticket.seq);
+        self.entries.insert(ticket.seq, ChangeEntry::new(ticket, old, now));
     }
 
-    /// Adds or replaces a slot whose owner shows no sign of life.
-    pub(crate) fn learn_silence(&mut self, slot: ChangeSlot, now: Option<Time>) {
-        let seq = slot.seq;
-        self.learn_slot(slot, now);
+    /// Adds or replaces a ticket whose owner shows no sign of life.
+    pub(crate) fn learn_silence(&mut self, ticket: ChangeTicket, now: Option<Time>) {
+        let seq = ticket.seq;
+        self.learn_ticket(ticket, now);
         if let Some(entry) = self.entries.get_mut(&seq).filter(|entry| entry.owner != OwnerState::Released) {
             entry.owner = OwnerState::Unresponsive;
         }
     }
 
-    pub(crate) fn learn_overdue(&mut self, slot: ChangeSlot) {
-        let seq = slot.seq;
-        self.learn_slot(slot, None);
+    pub(crate) fn learn_overdue(&mut self, ticket: ChangeTicket) {
+        let seq = ticket.seq;
+        self.learn_ticket(ticket, None);
         if let Some(entry) = self.entries.get_mut(&seq)
             && entry.owner == OwnerState::Owned
         {
@@ -174,12 +174,12 @@ impl GroupHistory {
         }
     }
 
-    /// Replaces all slots of the group by those read at `now`; changes without a slot are dropped.
-    pub(crate) fn learn_all(&mut self, slots: Vec<ChangeSlot>, now: Option<Time>) {
+    /// Replaces all tickets of the group by those read at `now`; changes without a ticket are dropped.
+    pub(crate) fn learn_all(&mut self, tickets: Vec<ChangeTicket>, now: Option<Time>) {
         let mut old = std::mem::take(&mut self.entries);
-        for slot in slots {
-            let known = old.remove(&slot.seq);
-            self.entries.insert(slot.seq, ChangeEntry::new(slot, known, now));
+        for ticket in tickets {
+            let known = old.remove(&ticket.seq);
+            self.entries.insert(ticket.seq, ChangeEntry::new(ticket, known, now));
         }
     }
 
@@ -189,14 +189,14 @@ impl GroupHistory {
             self.gone.insert(change.to_owned());
             return;
         };
-        for entry in self.entries.values_mut().filter(|entry| entry.slot.change == *change) {
-            if entry.slot.is_described_by(&record) {
+        for entry in self.entries.values_mut().filter(|entry| entry.ticket.change == *change) {
+            if entry.ticket.is_described_by(&record) {
                 entry.record = Some(record.clone());
                 continue;
             }
             let why = format!("it belongs to change {} of {}", record.plan.parent.saturating_add(1), record.plan.group);
             let record = UnreadableRecord { config: format!("{RECORD}{change}"), why, is_newer: false };
-            self.misplaced.insert(entry.slot.seq, (change.to_owned(), record));
+            self.misplaced.insert(entry.ticket.seq, (change.to_owned(), record));
         }
     }
 
@@ -214,7 +214,7 @@ impl GroupHistory {
 
     /// Returns the record of a change that exists and cannot be read, or is that of another change.
     pub fn unreadable(&self, entry: &ChangeEntry) -> Option<&UnreadableRecord> {
-        let ChangeSlot { seq, change, .. } = &entry.slot;
+        let ChangeTicket { seq, change, .. } = &entry.ticket;
         let misplaced = || self.misplaced.get(seq).filter(|(of, _)| of == change).map(|(_, record)| record);
         self.unreadable.get(change).or_else(misplaced)
     }
@@ -244,7 +244,7 @@ impl GroupHistory {
 
     /// Returns whether a change's record is known not to exist, or not to be readable.
     pub fn is_gone(&self, entry: &ChangeEntry) -> bool {
-        self.gone.contains(&entry.slot.change) || self.unreadable(entry).is_some()
+        self.gone.contains(&entry.ticket.change) || self.unreadable(entry).is_some()
     }
 
     pub fn newest_first(&self) -> impl Iterator<Item = &ChangeEntry> {
@@ -257,7 +257,7 @@ impl GroupHistory {
 
     /// Returns the newest change that began and has ended: the one that is taken back if no other is named.
     pub fn newest_ended(&self) -> Option<&ChangeEntry> {
-        self.newest_first().find(|entry| entry.slot.labels.state.is_terminal() && !entry.slot.is_unbegun())
+        self.newest_first().find(|entry| entry.ticket.labels.state.is_terminal() && !entry.ticket.is_unbegun())
     }
 
     /// Returns the number of the newest change, which is the parent of the next one; 0 before the first
@@ -268,7 +268,7 @@ impl GroupHistory {
 
     /// Returns the name of a change, or its id if it was pruned.
     pub fn name_of(&self, change: &ChangeId) -> String {
-        self.find(change).map_or_else(|| clean(change), |entry| entry.slot.name())
+        self.find(change).map_or_else(|| clean(change), |entry| entry.ticket.name())
     }
 
     /// Returns the change with this name or id, or the only change whose id starts with it.
@@ -278,11 +278,11 @@ impl GroupHistory {
 
     /// Returns the unfinished change; a group has at most one.
     pub fn unfinished(&self) -> Option<&ChangeEntry> {
-        self.newest_first().find(|entry| !entry.slot.labels.state.is_terminal())
+        self.newest_first().find(|entry| !entry.ticket.labels.state.is_terminal())
     }
 
     pub(crate) fn has(&self, change: &ChangeId) -> bool {
-        self.newest_first().any(|entry| entry.slot.change == *change)
+        self.newest_first().any(|entry| entry.ticket.change == *change)
     }
 
     /// Returns the change whose record is needed next and not read yet: the newest one, else that which set the pins in force.
@@ -293,7 +293,7 @@ impl GroupHistory {
 
     /// Returns the newest change that is done: its pin document is in force.
     pub fn in_force(&self) -> Option<&ChangeEntry> {
-        self.newest_first().find(|entry| entry.slot.labels.state == ChangeState::Done)
+        self.newest_first().find(|entry| entry.ticket.labels.state == ChangeState::Done)
     }
 
     /// Returns the pin document in force, from the newest change that is done; `None` if no change is done,
@@ -305,7 +305,7 @@ impl GroupHistory {
         match &entry.record {
             Some(record) => Ok(record.plan.pins_after.as_deref()),
             None if self.is_gone(entry) => Ok(None),
-            None => Err(&entry.slot.change),
+            None => Err(&entry.ticket.change),
         }
     }
 }
@@ -321,8 +321,8 @@ pub struct AmbiguousId<'a>(Vec<&'a ChangeEntry>);
 impl std::fmt::Display for AmbiguousId<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let name = |entry: &&ChangeEntry| {
-            let slot = &entry.slot;
-            clean(&format!("{} (change {} of {}, {})", slot.change, slot.seq, slot.labels.group, entry.outcome()))
+            let ticket = &entry.ticket;
+            clean(&format!("{} (change {} of {}, {})", ticket.change, ticket.seq, ticket.labels.group, entry.outcome()))
         };
         let names: Vec<String> = self.0.iter().map(name).collect();
         write!(f, "it fits {} changes: {}", names.len(), join_names(&names, NAMED))
@@ -339,13 +339,13 @@ pub fn find_change<'a>(
 ) -> Result<Option<&'a ChangeEntry>, AmbiguousId<'a>> {
     let all = histories.into_iter().flat_map(GroupHistory::newest_first);
     let mut found: Vec<&ChangeEntry> =
-        all.filter(|entry| entry.slot.change.starts_with(text) || entry.slot.is_named(text)).collect();
-    // Of slots that name the same change, the first claim is the true one.
-    let exact = found.iter().rfind(|entry| entry.slot.change == text);
+        all.filter(|entry| entry.ticket.change.starts_with(text) || entry.ticket.is_named(text)).collect();
+    // Of tickets that name the same change, the first claim is the true one.
+    let exact = found.iter().rfind(|entry| entry.ticket.change == text);
     if exact.is_some() || found.len() < 2 {
         return Ok(exact.or(found.first()).copied());
     }
-    found.sort_by(|one, other| other.slot.change.cmp(&one.slot.change));
+    found.sort_by(|one, other| other.ticket.change.cmp(&one.ticket.change));
     Err(AmbiguousId(found))
 }
 
@@ -354,26 +354,26 @@ mod tests {
     use super::*;
     use crate::sample::NOW;
 
-    /// Returns a slot as it was read: its state, owner and index, and the age of its last write in seconds.
-    fn slot(state: &str, owner: &str, index: u64, age: i64) -> ChangeSlot {
+    /// Returns a ticket as it was read: its state, owner and index, and the age of its last write in seconds.
+    fn ticket(state: &str, owner: &str, index: u64, age: i64) -> ChangeTicket {
         let labels = [("pinnace.v", "1"), ("pinnace.change", "c"), ("pinnace.state", state), ("pinnace.owner", owner)];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let slot = ChangeSlot::read("cfg", index, None, "pinnace.s.0123.1", &labels).unwrap();
-        ChangeSlot { written: Some(Time(NOW.0 - age * 1000)), ..slot }
+        let ticket = ChangeTicket::read("cfg", index, None, "pinnace.s.0123.1", &labels).unwrap();
+        ChangeTicket { written: Some(Time(NOW.0 - age * 1000)), ..ticket }
     }
 
     #[test]
     fn a_change_that_nobody_carries_out_is_unfinished_and_not_running() {
-        let words = |reads: &[(ChangeSlot, bool)]| {
+        let words = |reads: &[(ChangeTicket, bool)]| {
             let mut log = GroupHistory::default();
-            for (slot, is_silent) in reads {
-                let learn = if *is_silent { GroupHistory::learn_silence } else { GroupHistory::learn_slot };
-                learn(&mut log, slot.clone(), Some(NOW));
+            for (ticket, is_silent) in reads {
+                let learn = if *is_silent { GroupHistory::learn_silence } else { GroupHistory::learn_ticket };
+                learn(&mut log, ticket.clone(), Some(NOW));
             }
             let entry = log.newest().unwrap();
             (entry.outcome(), entry.journaled_outcome(), entry.missing_owner())
         };
-        let running = |index, age| slot("running", "ann", index, age);
+        let running = |index, age| ticket("running", "ann", index, age);
         let (lives, left) = (("running", "running", None), ("unfinished", "running", Some("unresponsive")));
         for (reads, wanted) in [
             (vec![(running(1, 2), false)], lives),
@@ -384,8 +384,8 @@ mod tests {
             (vec![(running(1, 3600), false)], left),
             // The clocks disagree, but it writes.
             (vec![(running(1, 3600), false), (running(2, 3600), false)], lives),
-            (vec![(slot("detached", "", 1, 2), true)], ("unfinished", "detached", Some("none"))),
-            (vec![(slot("done", "", 1, 3600), false)], ("done", "done", None)),
+            (vec![(ticket("detached", "", 1, 2), true)], ("unfinished", "detached", Some("none"))),
+            (vec![(ticket("done", "", 1, 3600), false)], ("done", "done", None)),
         ] {
             assert_eq!(words(&reads), wanted, "{reads:?}");
         }
@@ -396,7 +396,7 @@ mod tests {
         let labels = [("pinnace.change", "c"), ("pinnace.state", "done")];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
         let mut log = GroupHistory::default();
-        log.learn_slot(ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap(), None);
+        log.learn_ticket(ChangeTicket::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap(), None);
         log.learn_record(&"c".into(), None);
         assert_eq!(log.pins(), Ok(None));
         log.forget_missing();

@@ -1,6 +1,6 @@
-//! What a slot says about the holds of its steps.
+//! What a ticket says about the holds of its steps.
 
-use super::SlotContent;
+use super::TicketContent;
 use crate::change::HoldState;
 
 /// The label with a letter for each step, up to the last that was held.
@@ -9,7 +9,7 @@ const HOLD: &str = "pinnace.hold";
 const LETTERS: [(char, HoldState); 3] =
     [('h', HoldState::Standing), ('r', HoldState::Released), ('R', HoldState::Overruled)];
 
-impl SlotContent {
+impl TicketContent {
     pub(crate) fn hold(&self, unit: usize) -> HoldState {
         let letter = self.extra.get(HOLD).and_then(|letters| letters.chars().nth(unit));
         LETTERS.into_iter().find(|(known, _)| Some(*known) == letter).map_or(HoldState::None, |(_, state)| state)

@@ -1,7 +1,7 @@
 //! The events of changes in the local log, and their fold.
 //!
 //! The local log is the second place that records a change; the first is the swarm's own store. If both
-//! know a change, the swarm's slot is authoritative for state and order, and the local log adds the
+//! know a change, the swarm's ticket is authoritative for state and order, and the local log adds the
 //! details. The protocol is described in `docs/reference/journal-format.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::change::{ChangeRecord, ChangeState};
-use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent};
+use crate::journal::{ChangeTicket, ExternalDeploy, ExternalEvent};
 use crate::plan::{Step, StepState};
 use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
@@ -52,11 +52,11 @@ pub enum LoggedEventKind {
         /// The change's record, with the complete plan.
         record: Box<ChangeRecord>,
     },
-    /// The change's slot was created: the change has begun.
+    /// The change's ticket was created: the change has begun.
     Claimed {
         /// The change's number within its group.
         seq: u64,
-        /// The config id of the slot.
+        /// The config id of the ticket.
         config: String,
     },
     /// The claim failed; nothing was posted.
@@ -155,7 +155,7 @@ pub struct LoggedChange {
     /// The change's record; `None` if its line is lost, or if only later events were written on this
     /// machine.
     pub prepared: Option<Box<ChangeRecord>>,
-    /// The change's number and its slot's config id; `None` if it was not claimed from this machine.
+    /// The change's number and its ticket's config id; `None` if it was not claimed from this machine.
     pub claimed: Option<(u64, String)>,
     /// The cause of a refused claim, for display.
     pub refused: Option<String>,
@@ -167,14 +167,14 @@ pub struct LoggedChange {
     pub events: Vec<LocalEvent>,
 }
 
-/// The state of a change in the local log, compared with the swarm's slots.
+/// The state of a change in the local log, compared with the swarm's tickets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SlotPresence {
-    /// A change with a slot in the swarm; the slot is authoritative.
+pub enum TicketPresence {
+    /// A change with a ticket in the swarm; the ticket is authoritative.
     InSwarm,
     /// A change whose claim failed.
     Refused,
-    /// A change that was prepared but never claimed, and has no slot: nothing was done.
+    /// A change that was prepared but never claimed, and has no ticket: nothing was done.
     NeverStarted,
     /// A change that was claimed from this machine but is unknown to the swarm: it is displayed, never
     /// resumed.
@@ -182,15 +182,15 @@ pub enum SlotPresence {
 }
 
 impl LoggedChange {
-    /// Compares the change with its slot, if the swarm has one.
+    /// Compares the change with its ticket, if the swarm has one.
     ///
-    /// A slot outweighs a refusal: a claim of unknown result that was given up may still have been applied.
-    pub fn standing(&self, slot: Option<&ChangeSlot>) -> SlotPresence {
-        match (slot, &self.claimed, &self.refused) {
-            (Some(_), ..) => SlotPresence::InSwarm,
-            (None, Some(_), _) => SlotPresence::HereOnly,
-            (None, None, Some(_)) => SlotPresence::Refused,
-            (None, None, None) => SlotPresence::NeverStarted,
+    /// A ticket outweighs a refusal: a claim of unknown result that was given up may still have been applied.
+    pub fn standing(&self, ticket: Option<&ChangeTicket>) -> TicketPresence {
+        match (ticket, &self.claimed, &self.refused) {
+            (Some(_), ..) => TicketPresence::InSwarm,
+            (None, Some(_), _) => TicketPresence::HereOnly,
+            (None, None, Some(_)) => TicketPresence::Refused,
+            (None, None, None) => TicketPresence::NeverStarted,
         }
     }
 
@@ -299,7 +299,7 @@ mod tests {
         // A version that does not know a kind of event skips it, also among the changes.
         assert_eq!(external_events(&newer), []);
         let changes = fold(newer);
-        assert!(changes.values().all(|change| change.standing(None) == SlotPresence::NeverStarted));
+        assert!(changes.values().all(|change| change.standing(None) == TicketPresence::NeverStarted));
     }
 
     #[test]
@@ -315,13 +315,13 @@ mod tests {
             event("here", LoggedEventKind::Unit { unit: 0, state: StepState::Done }),
             event("here", LoggedEventKind::End { state: ChangeState::Done }),
         ]);
-        assert_eq!(changes["never"].standing(None), SlotPresence::NeverStarted);
-        assert_eq!(changes["refused"].standing(None), SlotPresence::Refused);
+        assert_eq!(changes["never"].standing(None), TicketPresence::NeverStarted);
+        assert_eq!(changes["refused"].standing(None), TicketPresence::Refused);
         let here = &changes["here"];
-        assert_eq!(here.standing(None), SlotPresence::HereOnly);
+        assert_eq!(here.standing(None), TicketPresence::HereOnly);
         assert_eq!((here.units[&0], here.ended, here.events.len()), (StepState::Done, Some(ChangeState::Done), 5));
         assert_eq!(here.claimed, Some((4, "cfg".into())));
-        let slot = ChangeSlot::read("cfg", 9, None, "pinnace.s.0123.4", &BTreeMap::new()).unwrap();
-        assert_eq!(changes["refused"].standing(Some(&slot)), SlotPresence::InSwarm);
+        let ticket = ChangeTicket::read("cfg", 9, None, "pinnace.s.0123.4", &BTreeMap::new()).unwrap();
+        assert_eq!(changes["refused"].standing(Some(&ticket)), TicketPresence::InSwarm);
     }
 }

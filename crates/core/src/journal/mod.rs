@@ -1,4 +1,4 @@
-//! The journal: slots, records and local log events, folded into the history of a group.
+//! The journal: tickets, records and local log events, folded into the history of a group.
 //!
 //! The protocol is described in `docs/reference/journal-format.md`. This module only defines values; the engine crate reads
 //! and writes them.
@@ -15,8 +15,8 @@ mod question;
 mod release;
 mod sentences;
 mod service_changes;
-mod slot;
 mod temporary_policy;
+mod ticket;
 mod watched_time;
 
 pub(crate) use audit::AuditedContent;
@@ -33,10 +33,10 @@ pub use release::{
     SpecStanding,
 };
 pub(crate) use service_changes::{JournaledStep, ServiceChange};
-pub use slot::{
-    ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
-};
 pub use temporary_policy::TemporaryPolicy;
+pub use ticket::{
+    ChangeTicket, OperatorCommandEntry, STILL, TAKEOVER, TicketContent, TicketIdleTimer, operator_name, ticket_name,
+};
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
 use crate::plan::Direction;
@@ -45,13 +45,13 @@ use crate::plan::Direction;
 pub const PREFIX: &str = "pinnace.";
 /// The prefix of a record's config name.
 pub const RECORD: &str = "pinnace.r.";
-/// The prefix of a slot's config name.
-pub const SLOT: &str = "pinnace.s.";
+/// The prefix of a ticket's config name.
+pub const TICKET: &str = "pinnace.s.";
 /// The prefix of a log's config name.
 pub const LOG: &str = "pinnace.l.";
-/// The label of every slot with the protocol version.
+/// The label of every ticket with the protocol version.
 pub const LABEL_V: &str = "pinnace.v";
-/// The label of a slot with the hash of its group's text.
+/// The label of a ticket with the hash of its group's text.
 pub const LABEL_GROUP: &str = "pinnace.group";
 /// The label of a record of external deploys with the hash of its group's text.
 pub const LABEL_SEEN: &str = "pinnace.seen";
@@ -59,7 +59,7 @@ pub const LABEL_SEEN: &str = "pinnace.seen";
 /// The largest size of a record's JSON, in bytes: the engine's limit for a config's data, before base64.
 pub const RECORD_LIMIT: usize = 1_023_999;
 
-/// A POST that a slot announces before it is made, as `unit:index:direction`.
+/// A POST that a ticket announces before it is made, as `unit:index:direction`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display("{unit}:{index}:{direction}")]
 pub struct UpdateIntent {
@@ -71,7 +71,7 @@ pub struct UpdateIntent {
 }
 
 impl UpdateIntent {
-    /// Parses the slot's text; `None` if it is empty or malformed.
+    /// Parses the ticket's text; `None` if it is empty or malformed.
     pub fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split(':');
         let unit = parts.next()?.parse().ok()?;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ChangeSlot, LOG, RECORD, SLOT};
+use super::{ChangeTicket, LOG, RECORD, TICKET};
 use crate::change::{ChangeRecord, ChangeState};
 use crate::plan::{PlanKind, Step, StepState, Target};
 use crate::swarm::id::ChangeId;
@@ -33,9 +33,9 @@ pub struct StoredConfig {
 #[derive(Clone, Debug, PartialEq)]
 pub enum JournalEntryContent {
     /// The state of one change.
-    ChangeSlot(Box<ChangeSlot>),
-    /// A slot that does not say its change, so that any record of its group may be its own.
-    DamagedSlot { group_hash: String },
+    ChangeTicket(Box<ChangeTicket>),
+    /// A ticket that does not say its change, so that any record of its group may be its own.
+    DamagedTicket { group_hash: String },
     /// The record of a change, or of external deploys.
     Record {
         /// The change's id, from the config's name.
@@ -60,10 +60,10 @@ impl StoredConfig {
         labels: &BTreeMap<String, String>,
         data: &[u8],
     ) -> Option<Self> {
-        let part = if let Some(place) = name.strip_prefix(SLOT) {
-            match ChangeSlot::read(id, index, created, name, labels).filter(|slot| !slot.change.is_empty()) {
-                Some(slot) => JournalEntryContent::ChangeSlot(Box::new(slot)),
-                None => JournalEntryContent::DamagedSlot { group_hash: place.split('.').next()?.to_owned() },
+        let part = if let Some(place) = name.strip_prefix(TICKET) {
+            match ChangeTicket::read(id, index, created, name, labels).filter(|ticket| !ticket.change.is_empty()) {
+                Some(ticket) => JournalEntryContent::ChangeTicket(Box::new(ticket)),
+                None => JournalEntryContent::DamagedTicket { group_hash: place.split('.').next()?.to_owned() },
             }
         } else if let Some(change) = name.strip_prefix(RECORD) {
             JournalEntryContent::Record {
@@ -79,19 +79,19 @@ impl StoredConfig {
     }
 }
 
-/// Objects that are removed together, in this order: a slot, its record, its logs.
+/// Objects that are removed together, in this order: a ticket, its record, its logs.
 struct DeletionChain {
     ids: Vec<String>,
     bytes: usize,
 }
 
-/// All stored objects: slots by group hash and number, records and logs by change.
+/// All stored objects: tickets by group hash and number, records and logs by change.
 #[derive(Default)]
 struct StoreIndex<'a> {
-    slots: BTreeMap<&'a str, BTreeMap<u64, (&'a StoredConfig, &'a ChangeSlot)>>,
+    tickets: BTreeMap<&'a str, BTreeMap<u64, (&'a StoredConfig, &'a ChangeTicket)>>,
     records: BTreeMap<&'a ChangeId, (&'a StoredConfig, Option<&'a ChangeRecord>)>,
     logs: BTreeMap<&'a ChangeId, Vec<&'a StoredConfig>>,
-    /// The hashes of the groups that have a damaged slot.
+    /// The hashes of the groups that have a damaged ticket.
     damaged: BTreeSet<&'a str>,
 }
 
@@ -102,17 +102,17 @@ struct StoreIndex<'a> {
 ///
 /// Always kept are: the newest 20 changes of a group, unfinished changes, what a newer pinnace wrote, the
 /// change whose pins are in force, and the last good run of every service. Of the others the oldest are
-/// removed, beyond 50 per group and beyond 4 MB in total. A record without a slot is removed once it can
-/// never be claimed, that is once its group has a slot newer than the record's parent. Of the external
+/// removed, beyond 50 per group and beyond 4 MB in total. A record without a ticket is removed once it can
+/// never be claimed, that is once its group has a ticket newer than the record's parent. Of the external
 /// deploys, the newest of every service is kept, and 50 records per group. No wall clock decides anything.
 pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     let mut store = StoreIndex::default();
     for one in stored {
         match &one.part {
-            JournalEntryContent::ChangeSlot(slot) => {
-                store.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
+            JournalEntryContent::ChangeTicket(ticket) => {
+                store.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (one, ticket));
             }
-            JournalEntryContent::DamagedSlot { group_hash } => _ = store.damaged.insert(group_hash),
+            JournalEntryContent::DamagedTicket { group_hash } => _ = store.damaged.insert(group_hash),
             JournalEntryContent::Record { change, record } => {
                 store.records.insert(change, (one, record.as_deref()));
             }
@@ -121,9 +121,9 @@ pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     }
 
     let mut gone = Vec::new();
-    for (_, slot) in store.slots.values().flat_map(|slots| slots.values().rev().skip(LOGGED)) {
-        if slot.labels.state.is_terminal() && !slot.is_foreign() {
-            let logs = store.logs.remove(&slot.change).unwrap_or_default();
+    for (_, ticket) in store.tickets.values().flat_map(|tickets| tickets.values().rev().skip(LOGGED)) {
+        if ticket.labels.state.is_terminal() && !ticket.is_foreign() {
+            let logs = store.logs.remove(&ticket.change).unwrap_or_default();
             gone.extend(logs.into_iter().map(|log| DeletionChain { ids: vec![log.id.clone()], bytes: log.bytes }));
         }
     }
@@ -159,10 +159,10 @@ struct GroupUsage {
 }
 
 impl<'a> StoreIndex<'a> {
-    fn chain(&self, slot: Option<&StoredConfig>, change: &ChangeId) -> DeletionChain {
+    fn chain(&self, ticket: Option<&StoredConfig>, change: &ChangeId) -> DeletionChain {
         let record = self.records.get(change).map(|(stored, _)| *stored);
         let logs = self.logs.get(change).into_iter().flatten().copied();
-        let all: Vec<&StoredConfig> = slot.into_iter().chain(record).chain(logs).collect();
+        let all: Vec<&StoredConfig> = ticket.into_iter().chain(record).chain(logs).collect();
         DeletionChain {
             ids: all.iter().map(|config| config.id.clone()).collect(),
             bytes: all.iter().map(|config| config.bytes).sum(),
@@ -171,32 +171,32 @@ impl<'a> StoreIndex<'a> {
 
     /// Returns the totals of each group's changes, and the removable ones, oldest first.
     fn changes(&self) -> Vec<(GroupUsage, Vec<DeletionChain>)> {
-        let of = |slots: &BTreeMap<u64, (&'a StoredConfig, &'a ChangeSlot)>| {
-            let stays = self.stays(slots);
-            let chains: Vec<(bool, DeletionChain)> = slots
+        let of = |tickets: &BTreeMap<u64, (&'a StoredConfig, &'a ChangeTicket)>| {
+            let stays = self.stays(tickets);
+            let chains: Vec<(bool, DeletionChain)> = tickets
                 .iter()
-                .map(|(seq, (one, slot))| (stays.contains(seq), self.chain(Some(one), &slot.change)))
+                .map(|(seq, (one, ticket))| (stays.contains(seq), self.chain(Some(one), &ticket.change)))
                 .collect();
             let all = GroupUsage { count: chains.len(), bytes: chains.iter().map(|(_, chain)| chain.bytes).sum() };
             (all, chains.into_iter().filter(|(stays, _)| !stays).map(|(_, chain)| chain).collect())
         };
-        self.slots.values().map(of).collect()
+        self.tickets.values().map(of).collect()
     }
 
-    fn stays(&self, slots: &BTreeMap<u64, (&StoredConfig, &ChangeSlot)>) -> BTreeSet<u64> {
-        let mut stays: BTreeSet<u64> = slots.keys().rev().take(NEWEST).copied().collect();
-        let in_force = slots.values().rev().find(|(_, slot)| slot.labels.state == ChangeState::Done);
-        stays.extend(in_force.map(|(_, slot)| slot.seq));
+    fn stays(&self, tickets: &BTreeMap<u64, (&StoredConfig, &ChangeTicket)>) -> BTreeSet<u64> {
+        let mut stays: BTreeSet<u64> = tickets.keys().rev().take(NEWEST).copied().collect();
+        let in_force = tickets.values().rev().find(|(_, ticket)| ticket.labels.state == ChangeState::Done);
+        stays.extend(in_force.map(|(_, ticket)| ticket.seq));
         let mut good: BTreeSet<Target<'_>> = BTreeSet::new();
-        for (seq, (_, slot)) in slots.iter().rev() {
-            let record = self.records.get(&slot.change);
+        for (seq, (_, ticket)) in tickets.iter().rev() {
+            let record = self.records.get(&ticket.change);
             let unread =
                 matches!(record, Some((_, record)) if record.is_none_or(|record| record.v > crate::plan::VERSION));
-            if unread || slot.is_foreign() || !slot.labels.state.is_terminal() {
+            if unread || ticket.is_foreign() || !ticket.labels.state.is_terminal() {
                 stays.insert(*seq);
             }
             let steps = record.and_then(|(_, record)| *record).into_iter().flat_map(|record| &record.plan.steps);
-            for (step, letter) in steps.zip(&slot.labels.units) {
+            for (step, letter) in steps.zip(&ticket.labels.units) {
                 if *letter == StepState::Done && good.insert(step.target()) {
                     stays.insert(*seq);
                 }
@@ -209,8 +209,8 @@ impl<'a> StoreIndex<'a> {
     /// exist.
     fn strays(&self) -> Vec<DeletionChain> {
         let claimed: BTreeSet<&ChangeId> =
-            self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| &slot.change).collect();
-        let newest = |hash: &str| self.slots.get(hash).and_then(|slots| slots.keys().next_back()).copied();
+            self.tickets.values().flat_map(BTreeMap::values).map(|(_, ticket)| &ticket.change).collect();
+        let newest = |hash: &str| self.tickets.get(hash).and_then(|tickets| tickets.keys().next_back()).copied();
         let dead = |record: &ChangeRecord| {
             let group = record.plan.group.hash();
             let is_over =
@@ -262,7 +262,7 @@ mod tests {
     use crate::plan::VERSION;
     use crate::swarm::GroupKey;
 
-    /// The objects of one group: each change has a slot, a record of a given size and a log of 100 bytes.
+    /// The objects of one group: each change has a ticket, a record of a given size and a log of 100 bytes.
     struct StoreSample {
         stored: Vec<StoredConfig>,
         group: GroupKey,
@@ -297,7 +297,7 @@ mod tests {
             let labels = [("pinnace.v", v.to_string()), ("pinnace.change", change.clone())];
             let labels = labels.into_iter().chain([("pinnace.state", state.into()), ("pinnace.units", letters.into())]);
             let labels = labels.map(|(key, value)| (key.to_owned(), value)).collect();
-            self.put(&format!("{SLOT}{}.{seq}", self.group.hash()), &labels, 100, b"{}");
+            self.put(&format!("{TICKET}{}.{seq}", self.group.hash()), &labels, 100, b"{}");
             self.record(&change.as_str().into(), "pin", seq - 1, v, bytes, &["one", "two"][..letters.len().min(2)]);
             self.put(&format!("{LOG}{change}.o"), &BTreeMap::new(), 100, b"{}");
         }
@@ -313,9 +313,9 @@ mod tests {
         for chain in doomed(stored) {
             let (group, _) = chain[0].split_once(':').unwrap();
             let names: Vec<&str> = chain.iter().map(|id| id.split_once(':').unwrap().1).collect();
-            match names[0].strip_prefix(SLOT).and_then(|name| name.rsplit_once('.')) {
+            match names[0].strip_prefix(TICKET).and_then(|name| name.rsplit_once('.')) {
                 Some((_, seq)) => {
-                    assert_eq!(names[1..], [format!("{RECORD}{group}-{seq}")], "slot first");
+                    assert_eq!(names[1..], [format!("{RECORD}{group}-{seq}")], "ticket first");
                     assert!(logs.contains(&format!("{LOG}{group}-{seq}.o")), "its log went before");
                     numbers.push(seq.parse().unwrap());
                 }
@@ -404,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_without_a_slot_goes_once_it_cannot_be_claimed() {
+    fn a_record_without_a_ticket_goes_once_it_cannot_be_claimed() {
         let mut shelf = StoreSample::new("stack/shop");
         shelf.record(&"first".into(), "pin", 0, 1, 10, &[]);
         assert_eq!(shelf.gone(), (vec![], vec![]), "its claim may still be made");
@@ -416,9 +416,9 @@ mod tests {
         let wanted = ["pinnace.r.first", "pinnace.r.late", "pinnace.l.lost.o"];
         assert_eq!(shelf.gone(), (vec![], wanted.map(str::to_owned).to_vec()));
 
-        let damaged = format!("{SLOT}{}.9", crate::swarm::GroupKey::parse("stack/shop").unwrap().hash());
+        let damaged = format!("{TICKET}{}.9", crate::swarm::GroupKey::parse("stack/shop").unwrap().hash());
         shelf.put(&damaged, &BTreeMap::new(), 10, b"{}");
-        assert_eq!(shelf.gone(), (vec![], vec!["pinnace.l.lost.o".to_owned()]), "any record may be that slot's");
+        assert_eq!(shelf.gone(), (vec![], vec!["pinnace.l.lost.o".to_owned()]), "any record may be that ticket's");
     }
 
     #[test]

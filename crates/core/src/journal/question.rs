@@ -1,10 +1,10 @@
-//! What a slot says about the open question of its change, about the answers so far, and about the steps that failed or were refused.
+//! What a ticket says about the open question of its change, about the answers so far, and about the steps that failed or were refused.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeSlot, SlotContent, sentences};
+use super::{ChangeTicket, TicketContent, sentences};
 use crate::change::{Concern, OpenQuestion, Question};
 use crate::plan::{Plan, StepState};
 use crate::text::hash::sorted_hash;
@@ -23,7 +23,7 @@ struct StoredQuestion {
     beside: String,
 }
 
-impl SlotContent {
+impl TicketContent {
     fn summary_hash(&self) -> String {
         sorted_hash(&clean(self.stored_summary()).into())[..16].to_owned()
     }
@@ -81,7 +81,7 @@ impl SlotContent {
     }
 }
 
-impl ChangeSlot {
+impl ChangeTicket {
     /// Returns the step in whose hold the change waits. Any operator may decide about it, whether or not its owner lives.
     pub fn held_unit(&self) -> Option<usize> {
         let labels = &self.labels;

@@ -1,13 +1,13 @@
 //! What earlier versions stored only as sentences. These texts are theirs: they stay, however the product words things now.
 
-use super::{ChangeSlot, SlotContent};
+use super::{ChangeTicket, TicketContent};
 use crate::change::{Concern, OpenQuestion, Question};
 use crate::finding::Code;
 use crate::plan::{Plan, StepState};
 use crate::swarm::{ChangeId, GroupKey};
 
 /// Reads a summary. Of its questions, only that of a hold decides anything.
-pub(super) fn question(labels: &SlotContent) -> Option<OpenQuestion> {
+pub(super) fn question(labels: &TicketContent) -> Option<OpenQuestion> {
     let text = labels.summary.strip_prefix("waits for an answer: ")?;
     let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
     let question = match held {
@@ -17,7 +17,7 @@ pub(super) fn question(labels: &SlotContent) -> Option<OpenQuestion> {
     Some(OpenQuestion::new(question, None, text))
 }
 
-pub(super) fn halt(labels: &SlotContent, plan: &Plan) -> Option<OpenQuestion> {
+pub(super) fn halt(labels: &TicketContent, plan: &Plan) -> Option<OpenQuestion> {
     let open = question(labels)?;
     let concern = if open.text.starts_with("Patroni cannot be reached (") {
         // The member's name came last, and may be cut off. Without Patroni, members are taken in the order of the plan.
@@ -49,7 +49,7 @@ impl Plan {
     }
 }
 
-impl ChangeSlot {
+impl ChangeTicket {
     /// Without its label, only the summary tells.
     fn may_be(&self, kind: &str) -> bool {
         self.labels.kind().map_or_else(|| self.labels.summary.contains(kind), |own| own == kind)

@@ -35,7 +35,7 @@ impl<'a> ServiceChange<'a> {
 
     /// Returns when the change began: by the owner's clock, else by that of the swarm's leader.
     pub fn began(&self) -> Option<Time> {
-        self.entry.slot.labels.at.or(self.entry.slot.created)
+        self.entry.ticket.labels.at.or(self.entry.ticket.created)
     }
 
     /// To undo a rollback is none.
@@ -52,7 +52,7 @@ impl<'a> ServiceChange<'a> {
 impl ChangeEntry {
     /// `None` also if the record was not read.
     pub(crate) fn update_of(&self, service: &ServiceId) -> Option<ServiceChange<'_>> {
-        let plan = &self.record.as_ref().filter(|_| self.slot.labels.state != ChangeState::Abandoned)?.plan;
+        let plan = &self.record.as_ref().filter(|_| self.ticket.labels.state != ChangeState::Abandoned)?.plan;
         Some(ServiceChange::new(self, plan, plan.image_update(service)?))
     }
 }
@@ -87,7 +87,7 @@ impl GroupHistory {
     /// Iterates over the changes that may have done something, and whose records can still be read.
     pub(crate) fn unread_changes(&self) -> impl Iterator<Item = &ChangeEntry> {
         self.newest_first().filter(|entry| {
-            entry.record.is_none() && !self.is_gone(entry) && entry.slot.labels.state != ChangeState::Abandoned
+            entry.record.is_none() && !self.is_gone(entry) && entry.ticket.labels.state != ChangeState::Abandoned
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Update policies that stand in a spec only for the time of a rollback or a canary. The slot names each one before it is posted, so that
+//! Update policies that stand in a spec only for the time of a rollback or a canary. The ticket names each one before it is posted, so that
 //! whoever ends the change can restore the service's own.
 
 use serde::{Deserialize, Serialize};

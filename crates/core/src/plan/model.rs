@@ -174,7 +174,7 @@ impl Plan {
         self.use_format(self.steps.iter().map(stored::oldest_format).fold(least, u32::max));
     }
 
-    /// Returns whether the slot has to name the steps that failed, because several may be under way.
+    /// Returns whether the ticket has to name the steps that failed, because several may be under way.
     pub fn names_culprits(&self) -> bool {
         self.deploy.is_some() || self.steps.iter().any(|step| step.wave.is_some())
     }

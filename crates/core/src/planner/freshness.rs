@@ -15,7 +15,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     if old.parent != new.parent {
         let newest = world.history(&new.group).newest();
         return Some(newest.map_or("the group's history changed".to_owned(), |entry| {
-            format!("change {} by {} is newer than the plan", entry.slot.name(), clean(&entry.slot.labels.by))
+            format!("change {} by {} is newer than the plan", entry.ticket.name(), clean(&entry.ticket.labels.by))
         }));
     }
     for step in &old.steps {

@@ -107,7 +107,7 @@ mod tests {
     use crate::diagnosis::cause::way_back;
     use crate::history::{CandidateSource, TargetSearch};
     use crate::image::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
-    use crate::journal::{ChangeSlot, RECORD_LIMIT, SlotContent};
+    use crate::journal::{ChangeTicket, RECORD_LIMIT, TicketContent};
     use crate::plan::{StepState, *};
     use crate::reference::{Digest, Platform};
     use crate::swarm::{Availability, GroupKey, Task, TaskState};
@@ -149,7 +149,7 @@ mod tests {
         support.labels.insert("pgedge.component".into(), "service".into());
         services.push(support);
         world.apply(Observation::Services(services), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world.apply(
             Observation::Sightings { group: group(), sightings: Vec::new(), known_here: [].into() },
             sample::NOW,
@@ -202,16 +202,16 @@ mod tests {
         let units: Vec<_> = letters.chars().map(|letter| StepState::from_letter(letter).unwrap()).collect();
         let seq = plan.parent + 1;
         let change = format!("change-{seq}");
-        let labels = SlotContent {
+        let labels = TicketContent {
             group: plan.group.to_string(),
             beat: 1,
             state,
             units: units.clone(),
             by: "root".into(),
             at: Some(sample::NOW),
-            ..SlotContent::default()
+            ..TicketContent::default()
         };
-        let slot = ChangeSlot {
+        let ticket = ChangeTicket {
             config: change.clone(),
             index: 1,
             seq,
@@ -219,9 +219,9 @@ mod tests {
             change: change.clone().into(),
             group_hash: plan.group.hash(),
             labels,
-            ..ChangeSlot::default()
+            ..ChangeTicket::default()
         };
-        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
         let record =
             ChangeRecord { v: 1, change: change.clone().into(), plan: plan.clone(), extra: serde_json::Map::new() };
         world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
@@ -758,7 +758,7 @@ mod tests {
         let back = plan(&back(Scope::Group), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &back, ChangeState::Done, "dd");
         assert_eq!(describe(&world), "rollback to 1 · 2 services");
-        let rollback = world.history(&group()).newest().unwrap().slot.change.clone();
+        let rollback = world.history(&group()).newest().unwrap().ticket.change.clone();
         let to = Some(RollbackChoice::Change(rollback));
         let goal = Goal::Back { group: group(), scope: Scope::Group, to };
         let undo = plan(&goal, &world, &facts, sample::NOW).plan;

@@ -345,7 +345,7 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
 fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     let mut all = Vec::new();
     for entry in world.unfinished() {
-        let (labels, id) = (&entry.slot.labels, entry.slot.name());
+        let (labels, id) = (&entry.ticket.labels, entry.ticket.name());
         if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
             let (state, by) = (entry.outcome(), operator_name(&labels.by));
             all.push(format!(
@@ -372,8 +372,8 @@ fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
 fn went_back(entry: &HistoryEntry<'_>) -> bool {
     match entry {
         HistoryEntry::Change(change) => {
-            let labels = &change.slot.labels;
-            let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.goes_back());
+            let labels = &change.ticket.labels;
+            let is_rollback = change.record.as_ref().map_or(change.ticket.may_be_rollback(), |it| it.plan.goes_back());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
                 || (0..labels.units.len()).any(|at| change.went_back(at))
@@ -402,10 +402,10 @@ fn happened(episode: &Episode<'_>, period: Period) -> String {
         crate::history::MAYBE_CONTROL_PLANE => ", maybe by control plane".to_owned(),
         by => format!(", by {by}"),
     };
-    let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
+    let why = entry.change().map(|change| &change.ticket.labels.why).filter(|why| !why.is_empty());
     let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
     let what = entry.describe_beside_group(period.offset) + &episode.summary();
-    let cause = entry.change().and_then(|change| change.slot.labels.cause());
+    let cause = entry.change().and_then(|change| change.ticket.labels.cause());
     let cause = cause.map(|cause| format!("; cause: {cause}")).unwrap_or_default();
     clean(&format!("{when}{} ({}) {what}{by}{why}{cause}", entry.group_name(), entry.outcome()))
 }

@@ -316,7 +316,7 @@ pub fn describe_moves(moved: &[MovedTask]) -> String {
 mod tests {
     use super::*;
     use crate::change::ChangeRecord;
-    use crate::journal::{ChangeSlot, slot_name};
+    use crate::journal::{ChangeTicket, ticket_name};
     use crate::plan::{Goal, PlanOptions};
     use crate::sample;
     use crate::swarm::{Resources, Role, ServiceMode};
@@ -485,7 +485,7 @@ mod tests {
     fn a_service_that_the_engine_has_no_tasks_of_is_still_missing_after_a_drain() {
         let web = service("web", |one| one.mode = ServiceMode::Replicated(1));
         let mut world = world(&[(web.clone(), &["a"])], |_| ());
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         let (goal, facts) = (Goal::nodes(vec!["a-id".into()], NodeAction::Drain), sample::unanswered(&["r/a:1"]));
         let plan = crate::planner::plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan;
         let labels = [
@@ -496,10 +496,11 @@ mod tests {
             ("pinnace.by", "ann"),
         ];
         let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-        let slot = ChangeSlot::read("c1", 1, Some(sample::NOW), &slot_name(&GroupKey::nodes(), 1), &labels).unwrap();
-        let slot = ChangeSlot { written: Some(sample::NOW), ..slot };
+        let ticket =
+            ChangeTicket::read("c1", 1, Some(sample::NOW), &ticket_name(&GroupKey::nodes(), 1), &labels).unwrap();
+        let ticket = ChangeTicket { written: Some(sample::NOW), ..ticket };
         let record = ChangeRecord { v: 2, change: "c1".into(), plan, extra: serde_json::Map::new() };
-        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
         world.apply(Observation::Record { change: "c1".into(), record: Some(Box::new(record)) }, sample::NOW);
         let drained = Node { availability: Availability::Drain, ..world.nodes["a-id"].clone() };
         world.apply(Observation::Nodes(vec![drained, sample::node("b"), sample::node("c")]), sample::NOW);

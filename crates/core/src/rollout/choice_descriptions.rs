@@ -233,9 +233,9 @@ fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, 
     for entry in history.newest_first() {
         let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
         let Some(PlacedImageStep { at, image: other, .. }) = plan.image_update(service) else { continue };
-        if entry.slot.seq < before && other.to.image == image {
-            let came = entry.slot.created?;
-            match (entry.step_state(at), entry.slot.labels.state) {
+        if entry.ticket.seq < before && other.to.image == image {
+            let came = entry.ticket.created?;
+            match (entry.step_state(at), entry.ticket.labels.state) {
                 (StepState::Done, _) => ran = Some(ran.unwrap_or_default() + until?.since(came)),
                 _ if ran.is_some() => {}
                 (StepState::Failed, _) | (StepState::RolledBack, ChangeState::Failed) => {
@@ -245,8 +245,8 @@ fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, 
             }
         }
         // A change that rolled its step back did not end the run of the earlier image.
-        if entry.slot.seq <= before && !matches!(entry.step_state(at), StepState::RolledBack) {
-            until = entry.slot.created.or(until);
+        if entry.ticket.seq <= before && !matches!(entry.step_state(at), StepState::RolledBack) {
+            until = entry.ticket.created.or(until);
         }
     }
     // It may have run before the first change that the journal still has, or by the hand of another tool.
@@ -261,7 +261,7 @@ mod tests {
 
     use super::*;
     use crate::change::ChangeRecord;
-    use crate::journal::{ChangeSlot, slot_name};
+    use crate::journal::{ChangeTicket, ticket_name};
     use crate::swarm::GroupKey;
 
     const HOUR: i64 = 3_600_000;
@@ -289,8 +289,8 @@ mod tests {
             let labels = labels.chain([("pinnace.units", (*letters).to_owned())]);
             let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value)).collect();
             let at = Some(Time(hour * HOUR));
-            let name = slot_name(&GroupKey::parse("stack/s").unwrap(), *seq);
-            history.learn_slot(ChangeSlot::read("id", 1, at, &name, &labels).unwrap(), None);
+            let name = ticket_name(&GroupKey::parse("stack/s").unwrap(), *seq);
+            history.learn_ticket(ChangeTicket::read("id", 1, at, &name, &labels).unwrap(), None);
             let (v, change, plan) = (1, format!("c{seq}"), plan(change));
             history.learn_record(
                 &change.as_str().into(),
@@ -299,7 +299,7 @@ mod tests {
         }
         let newest = history.newest().unwrap().clone();
         let plan = &newest.record.as_ref().unwrap().plan;
-        let progress = Progress::of_slot(&newest.slot, 2);
+        let progress = Progress::of_ticket(&newest.ticket, 2);
         offers_when(plan, &progress, &history, &[], &[])
     }
 

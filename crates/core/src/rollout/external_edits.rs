@@ -12,7 +12,7 @@ use crate::world::World;
 /// plan.
 pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan.filter(|_| progress.seq > 0) else { return BTreeSet::new() };
-    let mut later = world.history(&plan.group).newest_first().take_while(|entry| entry.slot.seq > progress.seq);
+    let mut later = world.history(&plan.group).newest_first().take_while(|entry| entry.ticket.seq > progress.seq);
     let is_external =
         |entry: &ChangeEntry| entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::ExternalDeploy);
     // What a later change of pinnace set is no edit by another tool.
@@ -45,7 +45,7 @@ pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> 
 }
 
 fn claimed(plan: &Plan, progress: &Progress, world: &World) -> Option<SwarmTime> {
-    world.history(&plan.group).newest_first().find(|entry| entry.slot.seq == progress.seq)?.slot.claimed()
+    world.history(&plan.group).newest_first().find(|entry| entry.ticket.seq == progress.seq)?.ticket.claimed()
 }
 
 fn is_after_claim(written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {

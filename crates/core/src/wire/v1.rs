@@ -592,7 +592,7 @@ impl From<&HistoryEntry<'_>> for TimelineEvent {
             summary: entry.describe(),
             owner: entry.change().and_then(ChangeEntry::missing_owner).map(str::to_owned),
             by: entry.by_in_json(),
-            change: entry.change().map(|change| change.slot.change.clone()),
+            change: entry.change().map(|change| change.ticket.change.clone()),
         }
     }
 }

@@ -104,7 +104,7 @@ impl World {
             return false;
         }
         let open = self.history(&GroupKey::of(service)).unfinished();
-        open.is_none_or(|entry| entry.slot.labels.policies().iter().all(|policy| policy.service != service.id))
+        open.is_none_or(|entry| entry.ticket.labels.policies().iter().all(|policy| policy.service != service.id))
     }
 
     /// Returns whether the present revision of a service has completed, or has served without trouble since then.
@@ -191,7 +191,7 @@ impl World {
             crashes.is_out_of_memory |=
                 is_current && found.was_out_of_memory == Some(true) && crashes.exits == [137].into();
         }
-        // A console may read a new hold before the slot that names it.
+        // A console may read a new hold before the ticket that names it.
         let is_old = || service.updated.is_none_or(|at| now.since(at) >= SETTLED);
         if (health.state == HealthState::HeldLong || (health.state == HealthState::Held && is_old()))
             && self.has_leftover_hold(service)

@@ -48,7 +48,7 @@ impl Histories {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::ChangeSlot;
+    use crate::journal::ChangeTicket;
     use crate::sample::NOW;
 
     #[test]
@@ -57,8 +57,8 @@ mod tests {
         let learn = |histories: &mut Histories, state: &str| {
             let labels = [("pinnace.v", "1"), ("pinnace.change", "c"), ("pinnace.state", state)];
             let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
-            let slot = ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap();
-            histories.edit("0123".to_owned(), |history| history.learn_slot(slot, Some(NOW)));
+            let ticket = ChangeTicket::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap();
+            histories.edit("0123".to_owned(), |history| history.learn_ticket(ticket, Some(NOW)));
         };
         learn(&mut histories, "running");
         histories.edit_each(|_| true, |history| history.learn_record(&"c".into(), None));

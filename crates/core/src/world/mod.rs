@@ -39,7 +39,7 @@ pub use usage::MEASURED_TASKS;
 pub use vanished_groups::{VanishedGroup, vanished_groups};
 
 pub(crate) use self::running_logs::RunningLog;
-use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
+use crate::journal::{ChangeEntry, ChangeTicket, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
 use crate::plan::{EditedObject, Step, Target};
 use crate::reference::Platform;
 use crate::swarm::{
@@ -92,7 +92,7 @@ pub struct World {
     unwatched: Vec<UnwatchedTime>,
     /// The hashes that name the groups in the journal, cached because they are needed for every lookup.
     hashes: BTreeMap<GroupKey, String>,
-    slots_read: bool,
+    tickets_read: bool,
     /// The entries that could not be understood, by list.
     unreadable: BTreeMap<ApiList, usize>,
     journal_fault: Option<Problem>,
@@ -184,9 +184,9 @@ impl World {
                 touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)));
             }
             Observation::OnNode { node, tasks } => self.apply_on_node(node, tasks, now),
-            Observation::Slots(_)
+            Observation::Tickets(_)
             | Observation::UnreadableJournal(_)
-            | Observation::ChangeSlot(_)
+            | Observation::ChangeTicket(_)
             | Observation::Silent(_)
             | Observation::Overdue(_)
             | Observation::Record { .. }
@@ -199,12 +199,12 @@ impl World {
                 self.note_databases(&touched, &groups);
             }
         }
-        // The first answers arrive in any order, so the slots may have been read before their dates could be trusted.
+        // The first answers arrive in any order, so the tickets may have been read before their dates could be trusted.
         if !knew_manager && self.is_at_leader() {
-            let slots = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.slot);
-            let overdue: Vec<ChangeSlot> = slots.filter(|slot| slot.is_overdue(now)).cloned().collect();
-            for slot in overdue {
-                groups.extend(self.apply_journal(Observation::Overdue(Box::new(slot)), now));
+            let tickets = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.ticket);
+            let overdue: Vec<ChangeTicket> = tickets.filter(|ticket| ticket.is_overdue(now)).cloned().collect();
+            for ticket in overdue {
+                groups.extend(self.apply_journal(Observation::Overdue(Box::new(ticket)), now));
             }
         }
         groups
@@ -218,19 +218,19 @@ impl World {
     fn apply_journal(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
         let leader_now = self.is_at_leader().then_some(now);
         let touched = match seen {
-            Observation::Slots(slots) => {
-                self.slots_read = true;
+            Observation::Tickets(tickets) => {
+                self.tickets_read = true;
                 self.journal_fault = None;
-                let mut by_group: BTreeMap<String, Vec<ChangeSlot>> = BTreeMap::new();
-                for slot in slots {
-                    by_group.entry(slot.group_hash.clone()).or_default().push(slot);
+                let mut by_group: BTreeMap<String, Vec<ChangeTicket>> = BTreeMap::new();
+                for ticket in tickets {
+                    by_group.entry(ticket.group_hash.clone()).or_default().push(ticket);
                 }
                 for (hash, _) in self.histories.iter() {
                     by_group.entry(hash.clone()).or_default();
                 }
-                let touched = by_group.values().flatten().filter_map(ChangeSlot::group).collect();
-                for (hash, slots) in by_group {
-                    self.histories.edit(hash, |history| history.learn_all(slots, leader_now));
+                let touched = by_group.values().flatten().filter_map(ChangeTicket::group).collect();
+                for (hash, tickets) in by_group {
+                    self.histories.edit(hash, |history| history.learn_all(tickets, leader_now));
                 }
                 // Also of groups whose changes are all gone.
                 self.count_all_missing();
@@ -240,19 +240,19 @@ impl World {
                 self.journal_fault = Some(fault);
                 BTreeSet::new()
             }
-            Observation::ChangeSlot(slot) => {
-                let touched = slot.group().into_iter().collect();
-                self.histories.edit(slot.group_hash.clone(), |history| history.learn_slot(*slot, leader_now));
+            Observation::ChangeTicket(ticket) => {
+                let touched = ticket.group().into_iter().collect();
+                self.histories.edit(ticket.group_hash.clone(), |history| history.learn_ticket(*ticket, leader_now));
                 touched
             }
-            Observation::Overdue(slot) => {
-                let touched = slot.group().into_iter().collect();
-                self.histories.edit(slot.group_hash.clone(), |history| history.learn_overdue(*slot));
+            Observation::Overdue(ticket) => {
+                let touched = ticket.group().into_iter().collect();
+                self.histories.edit(ticket.group_hash.clone(), |history| history.learn_overdue(*ticket));
                 touched
             }
-            Observation::Silent(slot) => {
-                let touched = slot.group().into_iter().collect();
-                self.histories.edit(slot.group_hash.clone(), |history| history.learn_silence(*slot, leader_now));
+            Observation::Silent(ticket) => {
+                let touched = ticket.group().into_iter().collect();
+                self.histories.edit(ticket.group_hash.clone(), |history| history.learn_silence(*ticket, leader_now));
                 touched
             }
             Observation::Record { change, record } => {
@@ -303,9 +303,9 @@ impl World {
         !self.nodes.is_empty() && self.services_read
     }
 
-    /// Returns whether the journal's slots have been read.
+    /// Returns whether the journal's tickets have been read.
     pub fn knows_journal(&self) -> bool {
-        self.slots_read
+        self.tickets_read
     }
 
     /// Iterates over the groups with the ids of their services, sorted by member and name.
@@ -386,14 +386,14 @@ impl World {
     /// Iterates over the unfinished changes of the groups that still exist, without visiting the other groups.
     pub fn unfinished(&self) -> impl Iterator<Item = &ChangeEntry> {
         let open = self.histories.open().filter_map(GroupHistory::unfinished);
-        open.filter(|entry| !entry.slot.group().is_some_and(|group| self.has_vanished(&group)))
+        open.filter(|entry| !entry.ticket.group().is_some_and(|group| self.has_vanished(&group)))
     }
 
     /// Iterates over the changes whose records the rows of existing groups still need.
     pub fn unread_records(&self) -> impl Iterator<Item = &ChangeId> {
         let exists =
-            |entry: &&ChangeEntry| entry.slot.group().is_some_and(|group| self.members(&group).next().is_some());
-        self.histories.open().filter_map(GroupHistory::unread_record).filter(exists).map(|entry| &entry.slot.change)
+            |entry: &&ChangeEntry| entry.ticket.group().is_some_and(|group| self.members(&group).next().is_some());
+        self.histories.open().filter_map(GroupHistory::unread_record).filter(exists).map(|entry| &entry.ticket.change)
     }
 
     /// Returns the name of a task's service; its id if the service is gone.
@@ -500,7 +500,7 @@ impl ApiList {
 impl World {
     /// Returns the reason why the journal is not known, if it could not be read.
     pub fn journal_fault(&self) -> Option<&Problem> {
-        self.journal_fault.as_ref().filter(|_| !self.slots_read)
+        self.journal_fault.as_ref().filter(|_| !self.tickets_read)
     }
 
     /// Describes the entries of the engine's lists that could not be understood, and are therefore missing here.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{ApiList, CallHealth, ConnectionState, EngineInfo, ServiceEvent, World};
 use crate::change::ChangeRecord;
-use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
+use crate::journal::{ChangeTicket, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
 use crate::swarm::{ChangeId, GroupKey, Node, NodeId, Service, ServiceId, Task};
 use crate::text::Problem;
 use crate::timeline::NodeReturn;
@@ -87,16 +87,16 @@ pub enum Observation {
         epoch: u64,
         releases: std::sync::Arc<crate::journal::GroupReleases>,
     },
-    /// The complete list of the journal's slots.
-    Slots(Vec<ChangeSlot>),
-    /// A failed attempt to list the journal's slots.
+    /// The complete list of the journal's tickets.
+    Tickets(Vec<ChangeTicket>),
+    /// A failed attempt to list the journal's tickets.
     UnreadableJournal(Problem),
-    /// The current state of one slot.
-    ChangeSlot(Box<ChangeSlot>),
-    /// The current state of one slot whose owner shows no sign of life.
-    Silent(Box<ChangeSlot>),
-    /// A slot whose last heartbeat is dated long ago, and whose owner was seen to miss the next one.
-    Overdue(Box<ChangeSlot>),
+    /// The current state of one ticket.
+    ChangeTicket(Box<ChangeTicket>),
+    /// The current state of one ticket whose owner shows no sign of life.
+    Silent(Box<ChangeTicket>),
+    /// A ticket whose last heartbeat is dated long ago, and whose owner was seen to miss the next one.
+    Overdue(Box<ChangeTicket>),
     /// The result of a lookup of a change's record.
     Record {
         change: ChangeId,

@@ -245,7 +245,7 @@ pub fn suggest_member(world: &World, group: &GroupKey, typed: &str) -> String {
 /// If nothing or several things have the name.
 pub fn subject(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     let change = find_change(world.histories(), name).ok().flatten().filter(|_| name.contains('#'));
-    change.and_then(|entry| entry.slot.group()).map_or_else(|| target(world, name), |group| Ok((group, Scope::Group)))
+    change.and_then(|entry| entry.ticket.group()).map_or_else(|| target(world, name), |group| Ok((group, Scope::Group)))
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::journal::{AuditedConfig, AuditedContent, ChangeSlot, FaultyEntry, JournalRepair, LOG, RECORD};
+use crate::journal::{AuditedConfig, AuditedContent, ChangeTicket, FaultyEntry, JournalRepair, LOG, RECORD};
 use crate::swarm::GroupKey;
 use crate::world::World;
 
@@ -11,8 +11,8 @@ use crate::world::World;
 pub struct VanishedGroup {
     pub group: GroupKey,
     /// The caller must keep the whole group if one of these has a live owner.
-    pub unfinished: Vec<ChangeSlot>,
-    /// In the order of their removal: slots first, from the oldest. If that is interrupted, no slot lacks its record, and no
+    pub unfinished: Vec<ChangeTicket>,
+    /// In the order of their removal: tickets first, from the oldest. If that is interrupted, no ticket lacks its record, and no
     /// older pins come into force.
     pub entries: Vec<FaultyEntry>,
 }
@@ -23,7 +23,7 @@ pub fn vanished_groups(stored: &[AuditedConfig], world: &World) -> Vec<VanishedG
     let mut by_change: BTreeMap<&str, Vec<&AuditedConfig>> = BTreeMap::new();
     for config in stored {
         match &config.content {
-            AuditedContent::Slot(slot) => groups.extend(slot.group()),
+            AuditedContent::Ticket(ticket) => groups.extend(ticket.group()),
             AuditedContent::Record(record) => _ = groups.insert(record.plan.group.clone()),
             _ => {}
         }
@@ -42,21 +42,21 @@ fn entries_of(
     by_change: &BTreeMap<&str, Vec<&AuditedConfig>>,
 ) -> Option<VanishedGroup> {
     let hash = group.hash();
-    let (mut slots, mut unfinished, mut changes) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let (mut tickets, mut unfinished, mut changes) = (BTreeMap::new(), Vec::new(), Vec::new());
     for config in stored {
         match &config.content {
             AuditedContent::Newer(_) if config.name.contains(&hash) => return None,
-            AuditedContent::Slot(slot) if slot.group_hash == hash => {
-                let mut parts = by_change.get(slot.change.as_str()).into_iter().flatten();
+            AuditedContent::Ticket(ticket) if ticket.group_hash == hash => {
+                let mut parts = by_change.get(ticket.change.as_str()).into_iter().flatten();
                 if parts.any(|part| matches!(part.content, AuditedContent::Newer(_))) {
                     return None;
                 }
-                if !slot.labels.state.is_terminal() {
-                    unfinished.push((**slot).clone());
+                if !ticket.labels.state.is_terminal() {
+                    unfinished.push((**ticket).clone());
                 }
-                slots.insert(slot.seq, config);
+                tickets.insert(ticket.seq, config);
             }
-            // A record goes by its own group: a damaged slot may name the record of another.
+            // A record goes by its own group: a damaged ticket may name the record of another.
             AuditedContent::Record(record) if record.plan.group == group => {
                 changes.extend(config.name.strip_prefix(RECORD));
             }
@@ -64,7 +64,7 @@ fn entries_of(
         }
     }
     let records_and_logs = changes.into_iter().filter_map(|change| by_change.get(change)).flatten().copied();
-    let entries = slots.into_values().chain(records_and_logs).map(|config| FaultyEntry {
+    let entries = tickets.into_values().chain(records_and_logs).map(|config| FaultyEntry {
         config: config.name.clone(),
         stored: Some((config.id.clone(), config.index)),
         why: format!("{group} no longer exists"),

@@ -15,16 +15,16 @@ use crate::docker::DockerError;
 /// has acknowledged them.
 pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result<Vec<Interference>, DockerError> {
     let mut found = Vec::new();
-    for slot in cluster.journal.all_slots().await? {
-        if !may_touch(&plan.group, &slot) || plan.warns_of(&slot.change) {
+    for ticket in cluster.journal.all_tickets().await? {
+        if !may_touch(&plan.group, &ticket) || plan.warns_of(&ticket.change) {
             continue;
         }
-        let record = match cluster.journal.record(&slot.change).await {
+        let record = match cluster.journal.record(&ticket.change).await {
             Ok(record) => record,
             Err(DockerError::JournalEntry { .. }) => None,
             Err(fault) => return Err(fault),
         };
-        found.extend(Interference::of_change(&plan.group, &plan.steps, &slot, record.as_ref()));
+        found.extend(Interference::of_change(&plan.group, &plan.steps, &ticket, record.as_ref()));
     }
     Ok(found)
 }

@@ -1,11 +1,11 @@
-//! The helper jobs of a change. The slot names one before it is made, so that any owner knows to look for them.
+//! The helper jobs of a change. The ticket names one before it is made, so that any owner knows to look for them.
 
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 use crate::docker::DockerError;
 
 impl ChangeRun {
-    /// Returns the name for a job, once the slot has it and the lease is fresh.
+    /// Returns the name for a job, once the ticket has it and the lease is fresh.
     pub(super) async fn announce_job(&mut self, purpose: &str) -> Result<String, LeaseLost> {
         let name = format!("pinnace-{}-{purpose}", self.record.change);
         if self.keeper.stored().job().as_ref() != Some(&name) {

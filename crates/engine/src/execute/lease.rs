@@ -1,7 +1,7 @@
-//! The lease of a change. One task, the keeper, makes all writes of a slot, one at a time, with heartbeats in
+//! The lease of a change. One task, the keeper, makes all writes of a ticket, one at a time, with heartbeats in
 //! between.
 //!
-//! A write replaces the whole label set at the index last read. Its reply proves nothing: the slot is read again,
+//! A write replaces the whole label set at the index last read. Its reply proves nothing: the ticket is read again,
 //! and only its stored state counts. Same index: the identical write is repeated. Moved, with our labels: done.
 //! Anything else: the lease is lost to another owner, and nothing is written or posted any more.
 
@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::clock::Clock;
 use crate::docker::DockerError;
 use crate::journal::Journal;
-use pinnace_core::journal::{ChangeSlot, SlotContent};
+use pinnace_core::journal::{ChangeTicket, TicketContent};
 
 const HEARTBEAT: Duration = Duration::from_secs(3);
 /// The age of the last successful write, counted from its sending, above which an owner sends a heartbeat before it
@@ -27,7 +27,7 @@ const GIVE_UP: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseLost {
-    /// Another owner has the lease, or the slot is gone; the text says which.
+    /// Another owner has the lease, or the ticket is gone; the text says which.
     TakenOver(String),
     /// The swarm accepted no write for too long; the last write may still be carried out. The text is the last
     /// error.
@@ -37,7 +37,7 @@ pub enum LeaseLost {
 /// The state that the keeper publishes.
 #[derive(Clone, Debug)]
 pub struct LeaseStatus {
-    pub stored: SlotContent,
+    pub stored: TicketContent,
     /// The time at which the last successful write was sent, by the boot clock.
     pub sent: Duration,
     /// Set when the keeper has stopped: the lease is lost, or a write was given up.
@@ -46,41 +46,41 @@ pub struct LeaseStatus {
     pub hangs_since: Option<Duration>,
 }
 
-type SlotEdit = Box<dyn FnOnce(&mut SlotContent) + Send>;
+type TicketEdit = Box<dyn FnOnce(&mut TicketContent) + Send>;
 
-struct SlotWrite {
-    edit: SlotEdit,
+struct TicketWrite {
+    edit: TicketEdit,
     done: oneshot::Sender<Result<(), LeaseLost>>,
 }
 
 /// A handle to the task that keeps the lease. Clones share the task.
 #[derive(Clone)]
-pub struct SlotWriter {
-    jobs: mpsc::Sender<SlotWrite>,
+pub struct TicketWriter {
+    jobs: mpsc::Sender<TicketWrite>,
     clock: Clock,
     shown: watch::Receiver<LeaseStatus>,
     journal: Journal,
     config: String,
 }
 
-impl SlotWriter {
-    /// Starts the keeper of a slot that we own. `sent` is the time of its last write, by the boot clock.
-    pub fn start(journal: Journal, slot: ChangeSlot, sent: Duration) -> Self {
+impl TicketWriter {
+    /// Starts the keeper of a ticket that we own. `sent` is the time of its last write, by the boot clock.
+    pub fn start(journal: Journal, ticket: ChangeTicket, sent: Duration) -> Self {
         let (jobs, inbox) = mpsc::channel(8);
         let (show, shown) =
-            watch::channel(LeaseStatus { stored: slot.labels.clone(), sent, lost: None, hangs_since: None });
+            watch::channel(LeaseStatus { stored: ticket.labels.clone(), sent, lost: None, hangs_since: None });
         let keeper =
-            Self { jobs, clock: journal.clock(), shown, journal: journal.clone(), config: slot.config.clone() };
-        tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox));
+            Self { jobs, clock: journal.clock(), shown, journal: journal.clone(), config: ticket.config.clone() };
+        tokio::spawn(TicketWriterTask { journal, ticket, show }.run(inbox));
         keeper
     }
 
-    /// Edits the slot's labels; returns when the swarm has stored them.
-    pub async fn write(&self, edit: impl FnOnce(&mut SlotContent) + Send + 'static) -> Result<(), LeaseLost> {
+    /// Edits the ticket's labels; returns when the swarm has stored them.
+    pub async fn write(&self, edit: impl FnOnce(&mut TicketContent) + Send + 'static) -> Result<(), LeaseLost> {
         let (done, reply) = oneshot::channel();
         let closed =
             || self.lost().unwrap_or_else(|| LeaseLost::TakenOver("this process no longer holds the lease".into()));
-        self.jobs.send(SlotWrite { edit: Box::new(edit), done }).await.map_err(|_| closed())?;
+        self.jobs.send(TicketWrite { edit: Box::new(edit), done }).await.map_err(|_| closed())?;
         reply.await.map_err(|_| closed())?
     }
 
@@ -93,7 +93,7 @@ impl SlotWriter {
     }
 
     /// Returns the labels as the last write left them.
-    pub fn stored(&self) -> SlotContent {
+    pub fn stored(&self) -> TicketContent {
         self.shown.borrow().stored.clone()
     }
 
@@ -107,29 +107,29 @@ impl SlotWriter {
         self.shown.borrow().hangs_since.is_some_and(|since| self.clock.boottime().saturating_sub(since) > SLOW)
     }
 
-    /// Checks that the slot can be read.
+    /// Checks that the ticket can be read.
     pub(crate) async fn reads(&self) -> Result<(), DockerError> {
-        self.journal.slot(&self.config).await.map(drop)
+        self.journal.ticket(&self.config).await.map(drop)
     }
 }
 
-struct SlotWriterTask {
+struct TicketWriterTask {
     journal: Journal,
-    slot: ChangeSlot,
+    ticket: ChangeTicket,
     show: watch::Sender<LeaseStatus>,
 }
 
-impl SlotWriterTask {
-    async fn run(mut self, mut inbox: mpsc::Receiver<SlotWrite>) {
+impl TicketWriterTask {
+    async fn run(mut self, mut inbox: mpsc::Receiver<TicketWrite>) {
         loop {
             let (edit, done) = match tokio::time::timeout(HEARTBEAT, inbox.recv()).await {
                 Ok(None) => return,
                 Ok(Some(job)) => (job.edit, Some(job.done)),
-                Err(_) => (Box::new(|_: &mut SlotContent| ()) as SlotEdit, None),
+                Err(_) => (Box::new(|_: &mut TicketContent| ()) as TicketEdit, None),
             };
-            let mut labels = self.slot.labels.clone();
+            let mut labels = self.ticket.labels.clone();
             edit(&mut labels);
-            labels.beat = self.slot.labels.beat + 1;
+            labels.beat = self.ticket.labels.beat + 1;
             let terminal = labels.state.is_terminal() || labels.owner.is_empty();
             let result = self.swap(labels).await;
             if let Err(lost) = &result {
@@ -147,8 +147,8 @@ impl SlotWriterTask {
         }
     }
 
-    /// Makes one write, repeated until the stored slot shows its result.
-    async fn swap(&mut self, labels: SlotContent) -> Result<(), LeaseLost> {
+    /// Makes one write, repeated until the stored ticket shows its result.
+    async fn swap(&mut self, labels: TicketContent) -> Result<(), LeaseLost> {
         let began = self.journal.clock().boottime();
         self.show.send_modify(|shown| shown.hangs_since = Some(began));
         let result = self.swap_until(&labels, began).await;
@@ -156,28 +156,28 @@ impl SlotWriterTask {
         result
     }
 
-    async fn swap_until(&mut self, labels: &SlotContent, began: Duration) -> Result<(), LeaseLost> {
+    async fn swap_until(&mut self, labels: &TicketContent, began: Duration) -> Result<(), LeaseLost> {
         let mut why = "no answer".to_owned();
         loop {
-            if let Err(fault) = self.journal.swap(&self.slot, labels).await {
+            if let Err(fault) = self.journal.swap(&self.ticket, labels).await {
                 why = fault.to_string();
             }
-            // Only the stored slot shows the result; until it is read, the identical write is not repeated either.
+            // Only the stored ticket shows the result; until it is read, the identical write is not repeated either.
             loop {
-                match self.journal.slot(&self.slot.config).await {
-                    Ok(Some(now)) if now.index == self.slot.index => break,
+                match self.journal.ticket(&self.ticket.config).await {
+                    Ok(Some(now)) if now.index == self.ticket.index => break,
                     Ok(Some(now)) if now.labels.is_stored_as(labels) => {
-                        // The stored version is higher while the slot names a policy that older programs would ignore.
-                        self.slot = ChangeSlot { v: self.slot.v, ..now };
+                        // The stored version is higher while the ticket names a policy that older programs would ignore.
+                        self.ticket = ChangeTicket { v: self.ticket.v, ..now };
                         // It is unknown which attempt succeeded: count from the first one.
                         self.show.send_modify(|shown| {
                             shown.sent = began;
-                            shown.stored.clone_from(&self.slot.labels);
+                            shown.stored.clone_from(&self.ticket.labels);
                         });
                         return Ok(());
                     }
                     Ok(Some(now)) => return Err(LeaseLost::TakenOver(self.rival(&now))),
-                    Ok(None) => return Err(LeaseLost::TakenOver("the change's slot was removed".into())),
+                    Ok(None) => return Err(LeaseLost::TakenOver("the change's ticket was removed".into())),
                     Err(fault) => why = fault.to_string(),
                 }
                 self.wait(began, &why).await?;
@@ -195,11 +195,11 @@ impl SlotWriterTask {
     }
 
     /// Describes the write that replaced ours, with its operator.
-    fn rival(&self, now: &ChangeSlot) -> String {
+    fn rival(&self, now: &ChangeTicket) -> String {
         let by = &now.labels.by;
         if now.labels.state.is_terminal() {
             format!("{by} ended it: {}", now.labels.state.label())
-        } else if now.labels.owner == self.slot.labels.owner {
+        } else if now.labels.owner == self.ticket.labels.owner {
             format!("{by} is running it")
         } else {
             format!("{by} took the change over")

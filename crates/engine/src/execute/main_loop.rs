@@ -21,7 +21,7 @@ pub enum RunOutcome {
     Ended(ChangeState),
     /// The change was detached before its end; any operator can take it over.
     Detached,
-    /// Another owner has the change, or its slot was removed; the text says which.
+    /// Another owner has the change, or its ticket was removed; the text says which.
     Lost(String),
     /// The swarm accepts no writes, so the change stays unfinished; the text is the last error.
     Unfinished(String),
@@ -39,7 +39,7 @@ impl ChangeRun {
                 Err(_) => {}
             }
             tokio::time::sleep(Duration::from_millis(300)).await;
-            self.report_slow_slot().await?;
+            self.report_slow_ticket().await?;
         }
     }
 
@@ -89,7 +89,7 @@ impl ChangeRun {
         }
     }
 
-    /// Asks a question, which the slot shows too, and waits for an order. If the console is gone, the change is detached.
+    /// Asks a question, which the ticket shows too, and waits for an order. If the console is gone, the change is detached.
     async fn ask(&mut self, question: Question) -> Result<(), LeaseLost> {
         self.emit(ChangeEventKind::Asked { question });
         self.write_question().await?;
@@ -100,14 +100,14 @@ impl ChangeRun {
                     return Ok(());
                 }
                 Ok(None) => break,
-                Err(_) => self.report_slow_slot().await?,
+                Err(_) => self.report_slow_ticket().await?,
             }
         }
         self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
         Ok(())
     }
 
-    /// Ends the change. One slot write stores the outcome and releases the lease; local log, event log and pruning
+    /// Ends the change. One ticket write stores the outcome and releases the lease; local log, event log and pruning
     /// are best effort. `kept` are the steps that an automatic rollback left as they are.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<RunOutcome, LeaseLost> {
         self.remove_jobs().await;

@@ -25,7 +25,7 @@ use std::time::Duration;
 pub use main_loop::RunOutcome;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, PolicyChoice, SentCommand};
-use pinnace_core::journal::ChangeSlot;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::world::CutOff;
@@ -93,7 +93,7 @@ pub struct ExecutionStart {
 
 impl ExecutionStart {
     /// Prepares a change under its id from [`change_id`]. For a takeover, it reads the change from the journal and waits for a sign
-    /// of life from its owner, unless `is_silent` says that the caller has watched that slot long enough.
+    /// of life from its owner, unless `is_silent` says that the caller has watched that ticket long enough.
     ///
     /// # Errors
     /// If the change cannot be taken over; nothing was written.
@@ -101,7 +101,7 @@ impl ExecutionStart {
         cluster: &Cluster,
         admitted: Admitted,
         change: ChangeId,
-        is_silent: impl Fn(&ChangeSlot) -> bool,
+        is_silent: impl Fn(&ChangeTicket) -> bool,
     ) -> Result<Self, TakeoverRefusal> {
         let unfinished = match admitted.takeover() {
             Some(takeover) => Some(Box::new(resume::unfinished(cluster, takeover, is_silent).await?)),

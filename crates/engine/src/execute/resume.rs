@@ -6,7 +6,7 @@ use pinnace_core::admission::Takeover;
 use pinnace_core::change::{
     ChangeEventKind, ChangeRecord, ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress,
 };
-use pinnace_core::journal::{ChangeSlot, OperatorCommandEntry, TAKEOVER};
+use pinnace_core::journal::{ChangeTicket, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{Direction, EndedHold, Plan, StepState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 
 use super::concurrent_checks::absent_nodes;
 use super::gates::Gates;
-use super::lease::{LeaseLost, SlotWriter};
+use super::lease::{LeaseLost, TicketWriter};
 use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, still_holds};
 use super::{ChangeChannels, ExecuteOptions, RunOutcome, StartRefusal};
@@ -29,14 +29,14 @@ const BEGUN_BY: &str = ", begun by ";
 /// An unfinished change whose owner shows no sign of life, with the order that takes it over.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
-    slot: ChangeSlot,
+    ticket: ChangeTicket,
     record: ChangeRecord,
     pub order: OperatorCommand,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeoverRefusal {
-    /// The journal no longer has its slot.
+    /// The journal no longer has its ticket.
     Gone,
     /// Its plan is not known.
     NoRecord,
@@ -64,40 +64,43 @@ impl TakeoverRefusal {
 }
 
 /// Reads a change from the store, because the texts in a world are sanitised for the screen, and checks that its owner is silent.
-/// The takeover starts from the slot as it was last read: if the owner wakes up after that, the takeover's write fails.
+/// The takeover starts from the ticket as it was last read: if the owner wakes up after that, the takeover's write fails.
 pub(super) async fn unfinished(
     cluster: &Cluster,
     takeover: &Takeover,
-    is_silent: impl Fn(&ChangeSlot) -> bool,
+    is_silent: impl Fn(&ChangeTicket) -> bool,
 ) -> Result<Unfinished, TakeoverRefusal> {
     let journal = &cluster.journal;
-    let slots = journal.slots().await.map_err(TakeoverRefusal::Fault)?;
-    let mut slot = slots.into_iter().find(|slot| slot.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
+    let tickets = journal.tickets().await.map_err(TakeoverRefusal::Fault)?;
+    let mut ticket =
+        tickets.into_iter().find(|ticket| ticket.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
     let record =
-        journal.record(&slot.change).await.map_err(TakeoverRefusal::Fault)?.ok_or(TakeoverRefusal::NoRecord)?;
-    if !is_silent(&slot)
-        && slot.held_unit().is_none()
-        && journal.liveness(&mut slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive
+        journal.record(&ticket.change).await.map_err(TakeoverRefusal::Fault)?.ok_or(TakeoverRefusal::NoRecord)?;
+    if !is_silent(&ticket)
+        && ticket.held_unit().is_none()
+        && journal.liveness(&mut ticket).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive
     {
-        return Err(TakeoverRefusal::OwnerAlive(slot.labels.by));
+        return Err(TakeoverRefusal::OwnerAlive(ticket.labels.by));
     }
-    Ok(Unfinished { slot, record, order: takeover.order })
+    Ok(Unfinished { ticket, record, order: takeover.order })
 }
 
-/// Takes a change over: from this write on, the next slot write of the previous owner fails.
+/// Takes a change over: from this write on, the next ticket write of the previous owner fails.
 pub(super) async fn begin(
     cluster: Cluster,
-    Unfinished { slot, record, order }: Unfinished,
+    Unfinished { ticket, record, order }: Unfinished,
     reason: &str,
     mut options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
-    if slot.labels.state.is_terminal() {
-        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
+    if ticket.labels.state.is_terminal() {
+        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", ticket.labels.state.label()) });
     }
-    let Some(earlier) = slot.resumable_policy(&record) else { return Err(StartRefusal::Newer { change: slot.name() }) };
-    if !slot.is_described_by(&record) {
-        return Err(StartRefusal::Misplaced { change: slot.name() });
+    let Some(earlier) = ticket.resumable_policy(&record) else {
+        return Err(StartRefusal::Newer { change: ticket.name() });
+    };
+    if !ticket.is_described_by(&record) {
+        return Err(StartRefusal::Misplaced { change: ticket.name() });
     }
     // The policy is that of the way forward: a long time to settle must not hold up a rollback.
     let mut policy = earlier;
@@ -114,13 +117,13 @@ pub(super) async fn begin(
         may_update(&cluster, &record.plan).await?;
     }
     let nodes = reached_nodes(&cluster).await?;
-    let keeper = SlotWriter::start(
+    let keeper = TicketWriter::start(
         cluster.journal.clone(),
-        ChangeSlot { v: record.v, ..slot.clone() },
+        ChangeTicket { v: record.v, ..ticket.clone() },
         cluster.docker.clock().boottime(),
     );
     let owner = cluster.docker.process().new_owner();
-    let by = taker(&options.by, &slot.labels.by);
+    let by = taker(&options.by, &ticket.labels.by);
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
     let (why, home) = (clean(reason), cluster.docker.process().identity());
@@ -142,25 +145,25 @@ pub(super) async fn begin(
         LeaseLost::TakenOver(why) => StartRefusal::Stale { moved: why },
         LeaseLost::Stuck(why) => StartRefusal::Unknown { why },
     })?;
-    let mut progress = Progress::of_slot(&slot, record.plan.steps.len());
-    progress.halt = slot.labels.halt(&record.plan);
-    progress.answered = slot.labels.answered();
+    let mut progress = Progress::of_ticket(&ticket, record.plan.steps.len());
+    progress.halt = ticket.labels.halt(&record.plan);
+    progress.answered = ticket.labels.answered();
     progress.answered.extend(absent_nodes(&record.plan, &nodes));
     let begun = ChangeEventKind::Begun {
-        seq: slot.seq,
+        seq: ticket.seq,
         by: options.by.clone(),
         units: progress.letters(),
-        post: slot.labels.post.map(|post| post.to_string()),
+        post: ticket.labels.post.map(|post| post.to_string()),
     };
     let mut run = ChangeRun::new(cluster, record, options, keeper, control, progress);
-    run.doubt = slot.labels.post;
-    run.policies = slot.labels.policies();
+    run.doubt = ticket.labels.post;
+    run.policies = ticket.labels.policies();
     run.emit(begun);
-    if let Some(post) = slot.labels.post {
+    if let Some(post) = ticket.labels.post {
         run.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
     }
     run.remove_jobs().await;
-    if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) = Gates::take_over(&mut run, &slot).await {
+    if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) = Gates::take_over(&mut run, &ticket).await {
         return Err(StartRefusal::Unknown { why });
     }
     Ok(run)
@@ -188,17 +191,18 @@ pub(super) async fn make_way(
 
 /// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
 async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions) -> Result<(), StartRefusal> {
-    let slots = cluster.journal.slots().await.map_err(StartRefusal::Fault)?;
-    let Some(slot) = slots.into_iter().find(|slot| slot.change == hold.change && !slot.labels.state.is_terminal())
+    let tickets = cluster.journal.tickets().await.map_err(StartRefusal::Fault)?;
+    let Some(ticket) =
+        tickets.into_iter().find(|ticket| ticket.change == hold.change && !ticket.labels.state.is_terminal())
     else {
         return Ok(());
     };
-    let name = slot.name();
+    let name = ticket.name();
     let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {name} {what}") };
-    let unit = slot.held_unit().ok_or_else(|| stale("goes on"))?;
+    let unit = ticket.held_unit().ok_or_else(|| stale("goes on"))?;
     let record = cluster
         .journal
-        .record(&slot.change)
+        .record(&ticket.change)
         .await
         .map_err(StartRefusal::Fault)?
         .ok_or_else(|| stale("has no record"))?;
@@ -206,7 +210,7 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     let options =
         ExecuteOptions { mode, settle: Duration::ZERO, stuck: HOLD_PATIENCE.min(options.stuck), ..options.clone() };
     let ((_orders, orders), (events, _)) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
-    let unfinished = Unfinished { slot, record, order: OperatorCommand::RollBack };
+    let unfinished = Unfinished { ticket, record, order: OperatorCommand::RollBack };
     let mut run = begin(
         cluster.clone(),
         unfinished,
@@ -229,7 +233,7 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     }
 }
 
-/// Returns the operator's name for the slot: the one who takes over, and the one who began the change.
+/// Returns the operator's name for the ticket: the one who takes over, and the one who began the change.
 fn taker(by: &str, before: &str) -> String {
     let by = clean(by);
     let first = before.rsplit_once(BEGUN_BY).map_or(before, |(_, first)| first);

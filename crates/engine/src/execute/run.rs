@@ -1,4 +1,4 @@
-//! A running change, and what the loop, the drivers and the gates do with it: take orders, report events and write the slot.
+//! A running change, and what the loop, the drivers and the gates do with it: take orders, report events and write the ticket.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use pinnace_core::change::{
     SentCommand, TaskLine, Wait,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{OperatorCommandEntry, SlotContent, TemporaryPolicy, UpdateIntent};
+use pinnace_core::journal::{OperatorCommandEntry, TemporaryPolicy, TicketContent, UpdateIntent};
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::rollout::CrashedSteps;
 use pinnace_core::text::hint::Hint;
@@ -18,7 +18,7 @@ use pinnace_core::text::sanitize::{clean, quoted};
 use tokio::sync::mpsc;
 
 use super::event_log::log_event;
-use super::lease::{LeaseLost, SlotWriter};
+use super::lease::{LeaseLost, TicketWriter};
 use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
@@ -55,11 +55,11 @@ pub(crate) struct ChangeRun {
     pub(super) cluster: Cluster,
     pub(super) record: Arc<ChangeRecord>,
     pub(super) options: ExecuteOptions,
-    pub(super) keeper: SlotWriter,
+    pub(super) keeper: TicketWriter,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
     pub(super) doubt: Option<UpdateIntent>,
-    /// The update policies that may stand in for the services' own; each write of the slot names them.
+    /// The update policies that may stand in for the services' own; each write of the ticket names them.
     pub(super) policies: Vec<TemporaryPolicy>,
     /// Set if the operator of a takeover accepts what it costs.
     pub(super) is_acknowledged: bool,
@@ -71,7 +71,7 @@ pub(crate) struct ChangeRun {
     pub(super) sparing_since: Option<Duration>,
     /// Set once nobody will answer a question any more.
     pub(super) is_unattended: bool,
-    /// The orders that the slot does not name yet.
+    /// The orders that the ticket does not name yet.
     pressed: Vec<OperatorCommandEntry>,
     events: mpsc::UnboundedSender<ChangeEvent>,
     pub(super) log: Vec<ChangeEvent>,
@@ -82,7 +82,7 @@ impl ChangeRun {
         cluster: Cluster,
         record: ChangeRecord,
         options: ExecuteOptions,
-        keeper: SlotWriter,
+        keeper: TicketWriter,
         ChangeChannels { orders, events }: ChangeChannels,
         progress: Progress,
     ) -> Self {
@@ -107,7 +107,7 @@ impl ChangeRun {
         }
     }
 
-    /// Applies an order, and names it in the slot with the next write: by the operator, or by the signal that caused it.
+    /// Applies an order, and names it in the ticket with the next write: by the operator, or by the signal that caused it.
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
@@ -130,7 +130,7 @@ impl ChangeRun {
         let _ = self.events.send(event);
     }
 
-    /// Writes the slot if it does not show the open question, or shows one that is answered.
+    /// Writes the ticket if it does not show the open question, or shows one that is answered.
     pub(super) async fn write_question(&mut self) -> Result<(), LeaseLost> {
         if self.keeper.stored().question() == self.progress.open_question(&self.record.plan) {
             return Ok(());
@@ -165,7 +165,7 @@ impl ChangeRun {
         direction: Direction,
     ) -> Result<bool, LeaseLost> {
         tokio::time::sleep(pause).await;
-        self.report_slow_slot().await?;
+        self.report_slow_ticket().await?;
         self.write_question().await?;
         self.take_orders();
         Ok(match direction {
@@ -190,7 +190,7 @@ impl ChangeRun {
                 Err(fault) => self.report_fault(&fault),
             }
             faults += 1;
-            self.report_slow_slot().await?;
+            self.report_slow_ticket().await?;
             tokio::time::sleep(RETRY).await;
         }
     }
@@ -203,8 +203,8 @@ impl ChangeRun {
         }
     }
 
-    /// Reports when slot writes begin to hang, and when they no longer do; an error once the lease is lost.
-    pub(super) async fn report_slow_slot(&mut self) -> Result<(), LeaseLost> {
+    /// Reports when ticket writes begin to hang, and when they no longer do; an error once the lease is lost.
+    pub(super) async fn report_slow_ticket(&mut self) -> Result<(), LeaseLost> {
         if let Some(lost) = self.keeper.lost() {
             return Err(lost);
         }
@@ -273,7 +273,7 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
 
-    /// Sets a step's state, in the slot first.
+    /// Sets a step's state, in the ticket first.
     pub(super) async fn mark(
         &mut self,
         unit: usize,
@@ -317,10 +317,10 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Writes the slot, and reports when the write hangs.
+    /// Writes the ticket, and reports when the write hangs.
     pub(super) async fn write(
         &mut self,
-        edit: impl FnOnce(&mut SlotContent) + Send + 'static,
+        edit: impl FnOnce(&mut TicketContent) + Send + 'static,
     ) -> Result<(), LeaseLost> {
         let keeper = self.keeper.clone();
         let question = self.progress.open_question(&self.record.plan);
@@ -342,11 +342,11 @@ impl ChangeRun {
             match tokio::time::timeout(Duration::from_secs(1), &mut writing).await {
                 Ok(result) => break result,
                 // Only the result of the write itself counts.
-                Err(_) => drop(self.report_slow_slot().await),
+                Err(_) => drop(self.report_slow_ticket().await),
             }
         };
         if result.is_ok() {
-            self.report_slow_slot().await?;
+            self.report_slow_ticket().await?;
         }
         result
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, ChangeRecord, ChangeState, Progress};
 use pinnace_core::journal::local_log::LoggedEventKind;
-use pinnace_core::journal::{ChangeSlot, RECORD_LIMIT, SlotContent};
+use pinnace_core::journal::{ChangeTicket, RECORD_LIMIT, TicketContent};
 use pinnace_core::plan::{Plan, StepState, Target};
 use pinnace_core::swarm::Node;
 use pinnace_core::swarm::id::ChangeId;
@@ -15,7 +15,7 @@ use pinnace_core::world::{CutOff, Observation, World};
 
 use super::concurrent_checks::{absent_nodes, concurrent_changes};
 use super::drivers::driver;
-use super::lease::{LeaseLost, SlotWriter};
+use super::lease::{LeaseLost, TicketWriter};
 use super::run::{ChangeRun, append_to_local_log};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal};
 use crate::cluster::Cluster;
@@ -39,7 +39,7 @@ pub(super) async fn begin(
     let plan = admitted.plan().clone();
     // Without a majority of managers this fails, before anything is written anywhere.
     let nodes = reached_nodes(&cluster).await?;
-    // In this order: a change that ends after its slot was read has taken the number that the claim needs.
+    // In this order: a change that ends after its ticket was read has taken the number that the claim needs.
     newest_is_parent(&cluster, &plan).await?;
     still_holds(&cluster, &plan).await?;
     if let Some(found) = concurrent_changes(&cluster, &plan).await.map_err(StartRefusal::Fault)?.first() {
@@ -55,7 +55,7 @@ pub(super) async fn begin(
     }
     note(&cluster, &record, LoggedEventKind::Prepare { record: Box::new(record.clone()) }).await?;
     let claimed = claim(&cluster, &record, &options.by, admitted.reason()).await;
-    let (slot, sent) = match claimed {
+    let (ticket, sent) = match claimed {
         Ok(claimed) => claimed,
         Err(refusal) => {
             let why = refusal.to_string();
@@ -67,15 +67,16 @@ pub(super) async fn begin(
             return Err(refusal);
         }
     };
-    let noted = note(&cluster, &record, LoggedEventKind::Claimed { seq: slot.seq, config: slot.config.clone() }).await;
+    let noted =
+        note(&cluster, &record, LoggedEventKind::Claimed { seq: ticket.seq, config: ticket.config.clone() }).await;
     let units = record.plan.steps.len();
     let begun = ChangeEventKind::Begun {
-        seq: slot.seq,
+        seq: ticket.seq,
         by: options.by.clone(),
         units: vec![StepState::Untouched; units],
         post: None,
     };
-    let keeper = SlotWriter::start(cluster.journal.clone(), slot, sent);
+    let keeper = TicketWriter::start(cluster.journal.clone(), ticket, sent);
     let mut run = ChangeRun::new(cluster, record, options, keeper, control, Progress::new(units));
     run.progress.answered.extend(absent_nodes(&run.record.plan, &nodes));
     run.emit(begun);
@@ -119,11 +120,11 @@ async fn claim(
     record: &ChangeRecord,
     by: &str,
     reason: &str,
-) -> Result<(ChangeSlot, Duration), StartRefusal> {
+) -> Result<(ChangeTicket, Duration), StartRefusal> {
     let plan = &record.plan;
     cluster.journal.put_record(record).await.map_err(StartRefusal::JournalRefused)?;
     not_in_the_swarm(cluster, plan).await?;
-    let mut labels = SlotContent {
+    let mut labels = TicketContent {
         group: plan.group.to_string(),
         owner: cluster.docker.process().new_owner(),
         beat: 0,
@@ -142,8 +143,8 @@ async fn claim(
     loop {
         match cluster.journal.claim(&plan.group, plan.parent + 1, &record.change, &labels, record.v).await {
             // It is unknown which attempt succeeded: count from the first one.
-            Ok(ClaimResult::Ours(slot)) => return Ok((*slot, began)),
-            Ok(ClaimResult::Taken(slot)) => return Err(taken(*slot, &record.change)),
+            Ok(ClaimResult::Ours(ticket)) => return Ok((*ticket, began)),
+            Ok(ClaimResult::Taken(ticket)) => return Err(taken(*ticket, &record.change)),
             Ok(ClaimResult::Blocked(config)) => return Err(StartRefusal::NumberBlocked { config }),
             Err(fault @ DockerError::ReadOnly { .. }) => return Err(StartRefusal::Fault(fault)),
             Err(fault) if cluster.docker.clock().boottime().saturating_sub(began) > CLAIM_TIMEOUT => {
@@ -160,29 +161,29 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         return Ok(());
     }
     match cluster.journal.open_in_swarm(&plan.group).await {
-        Ok(Some(slot)) => Err(StartRefusal::GroupBusy { change: slot.name(), by: slot.labels.by }),
+        Ok(Some(ticket)) => Err(StartRefusal::GroupBusy { change: ticket.name(), by: ticket.labels.by }),
         // Without permission to create configs, listing them may be forbidden too.
         Ok(None) | Err(_) => Ok(()),
     }
 }
 
-/// Returns the refusal for a slot that another owner created under our number.
-fn taken(slot: ChangeSlot, change: &ChangeId) -> StartRefusal {
-    let (name, by) = (slot.name(), slot.labels.by);
-    if slot.change == *change {
+/// Returns the refusal for a ticket that another owner created under our number.
+fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
+    let (name, by) = (ticket.name(), ticket.labels.by);
+    if ticket.change == *change {
         StartRefusal::Lost { by }
-    } else if slot.labels.state.is_terminal() {
+    } else if ticket.labels.state.is_terminal() {
         StartRefusal::Stale { moved: format!("{by} changed the group meanwhile") }
     } else {
         StartRefusal::GroupBusy { change: name, by }
     }
 }
 
-/// Checks that the newest slot is the plan's parent and terminal; a slot that was abandoned before its first step is
+/// Checks that the newest ticket is the plan's parent and terminal; a ticket that was abandoned before its first step is
 /// closed.
 async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
-    let slots = cluster.journal.slots_of(&plan.group).await.map_err(StartRefusal::Fault)?;
-    let Some(mut newest) = slots.last().cloned() else {
+    let tickets = cluster.journal.tickets_of(&plan.group).await.map_err(StartRefusal::Fault)?;
+    let Some(mut newest) = tickets.last().cloned() else {
         return if plan.parent == 0 {
             Ok(())
         } else {
@@ -195,7 +196,7 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         });
     }
     if newest.labels.state.is_terminal() {
-        return same_pins(cluster, slots, plan).await;
+        return same_pins(cluster, tickets, plan).await;
     }
     if newest.is_foreign() {
         return Err(StartRefusal::Newer { change: newest.name() });
@@ -211,9 +212,9 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
 
 /// Refuses a plan if other pins are in force than those it was made from: its parent was claimed before the plan was
 /// made, and done later. The plan's pins would replace those of that change.
-async fn same_pins(cluster: &Cluster, slots: Vec<ChangeSlot>, plan: &Plan) -> Result<(), StartRefusal> {
+async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -> Result<(), StartRefusal> {
     let (mut world, now) = (World::default(), cluster.docker.clock().now());
-    world.apply(Observation::Slots(slots), now);
+    world.apply(Observation::Tickets(tickets), now);
     let unread = world.history(&plan.group).pins().err().cloned();
     if let Some(change) = unread {
         world.apply(cluster.journal.observe_record(&change).await.map_err(StartRefusal::Fault)?, now);
@@ -221,15 +222,15 @@ async fn same_pins(cluster: &Cluster, slots: Vec<ChangeSlot>, plan: &Plan) -> Re
     if world.history(&plan.group).pins() == Ok(plan.pins_before.as_deref()) {
         return Ok(());
     }
-    let by = world.history(&plan.group).newest().map(|newest| newest.slot.labels.by.clone()).unwrap_or_default();
+    let by = world.history(&plan.group).newest().map(|newest| newest.ticket.labels.by.clone()).unwrap_or_default();
     Err(StartRefusal::Stale { moved: format!("{by} changed the group's pins meanwhile") })
 }
 
-/// Closes a change without a live owner that has posted nothing. If its owner is alive after all, its next slot
+/// Closes a change without a live owner that has posted nothing. If its owner is alive after all, its next ticket
 /// write fails, so nothing will be posted.
-async fn close(cluster: &Cluster, slot: ChangeSlot) -> Result<(), StartRefusal> {
-    let (change, by) = (slot.name(), slot.labels.by.clone());
-    let keeper = SlotWriter::start(cluster.journal.clone(), slot, cluster.docker.clock().boottime());
+async fn close(cluster: &Cluster, ticket: ChangeTicket) -> Result<(), StartRefusal> {
+    let (change, by) = (ticket.name(), ticket.labels.by.clone());
+    let keeper = TicketWriter::start(cluster.journal.clone(), ticket, cluster.docker.clock().boottime());
     let mine = cluster.docker.process().new_owner();
     let voided = keeper
         .write(move |labels| {

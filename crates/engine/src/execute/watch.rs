@@ -29,7 +29,7 @@ pub(crate) enum WatchEnd {
     Superseded(Problem),
     /// An order that applies to this step arrived.
     Interrupted,
-    /// A gate needs a write that the slot no longer takes.
+    /// A gate needs a write that the ticket no longer takes.
     Lost(LeaseLost),
 }
 
@@ -138,14 +138,14 @@ pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> 
     Ok(())
 }
 
-/// Marks the result of a watch in the slot, and returns the step's state; `None` if the watch was interrupted.
+/// Marks the result of a watch in the ticket, and returns the step's state; `None` if the watch was interrupted.
 async fn record(
     observer: &dyn Observer,
     run: &mut ChangeRun,
     turn: Turn<'_>,
     end: WatchEnd,
 ) -> Result<Option<StepState>, LeaseLost> {
-    // The slot keeps the question of a hold that is left to another operator.
+    // The ticket keeps the question of a hold that is left to another operator.
     let is_over =
         run.progress.asking == Some(Question::Held { unit: turn.at }) && !matches!(end, WatchEnd::Interrupted);
     if is_over || run.progress.asking == Some(Question::Stuck { unit: turn.at }) {
@@ -177,7 +177,7 @@ async fn record(
         }
         run.fail(turn.at, problem);
     }
-    // The slot keeps naming a POST of another step that is in doubt.
+    // The ticket keeps naming a POST of another step that is in doubt.
     run.mark(turn.at, state, run.doubt).await?;
     if state == StepState::Failed && (turn.step.service().is_some() || turn.step.is_job()) {
         run.quote_output(turn.at).await;
@@ -187,8 +187,8 @@ async fn record(
 
 async fn pause(run: &mut ChangeRun, rest: Duration) -> Result<(), LeaseLost> {
     tokio::time::sleep(rest).await;
-    // A step is watched to its end even if the slot cannot be written any more.
-    let told = match run.report_slow_slot().await {
+    // A step is watched to its end even if the ticket cannot be written any more.
+    let told = match run.report_slow_ticket().await {
         Ok(()) => run.write_question().await,
         told => told,
     };

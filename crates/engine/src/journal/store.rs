@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use pinnace_core::change::{ChangeEvent, ChangeRecord};
 use pinnace_core::journal::{
-    AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
-    LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, doomed, sightings,
-    slot_name,
+    AuditedConfig, ChangeTicket, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
+    LABEL_V, LOG, PREFIX, RECORD, StoredConfig, TICKET, TicketContent, TicketIdleTimer, UnreadableRecord, doomed,
+    sightings, ticket_name,
 };
 use pinnace_core::plan::{PlanKind, VERSION};
 use pinnace_core::swarm::GroupKey;
@@ -37,11 +37,11 @@ const RECORDS_AT_ONCE: usize = 50;
 /// The winner of a claim: this process, or the change that was faster.
 #[derive(Clone, Debug)]
 pub enum ClaimResult {
-    /// A slot that this process claimed.
-    Ours(Box<ChangeSlot>),
-    /// A slot whose number another change has taken.
-    Taken(Box<ChangeSlot>),
-    /// An entry that has the number and is no slot that this version can read; holds the name of its config.
+    /// A ticket that this process claimed.
+    Ours(Box<ChangeTicket>),
+    /// A ticket whose number another change has taken.
+    Taken(Box<ChangeTicket>),
+    /// An entry that has the number and is no ticket that this version can read; holds the name of its config.
     Blocked(String),
 }
 
@@ -59,8 +59,8 @@ pub struct Journal {
 
 impl Journal {
     /// Waits until a change has ended, asks for a decision, or its owner shows no sign of life.
-    pub async fn await_rest(&self, slot: &mut ChangeSlot) -> Result<(), DockerError> {
-        while slot.labels.question().is_none() && self.liveness(slot).await? == Liveness::Alive {}
+    pub async fn await_rest(&self, ticket: &mut ChangeTicket) -> Result<(), DockerError> {
+        while ticket.labels.question().is_none() && self.liveness(ticket).await? == Liveness::Alive {}
         Ok(())
     }
 
@@ -82,47 +82,47 @@ impl Journal {
 
     /// Returns an open change of a group in the swarm's own store, also if this journal is on disk: another
     /// operator, who may create configs, can be carrying it out.
-    pub(crate) async fn open_in_swarm(&self, group: &GroupKey) -> Result<Option<ChangeSlot>, DockerError> {
-        let slots = Self::new(self.docker.clone()).slots_of(group).await?;
-        Ok(slots.into_iter().find(|slot| !slot.labels.state.is_terminal()))
+    pub(crate) async fn open_in_swarm(&self, group: &GroupKey) -> Result<Option<ChangeTicket>, DockerError> {
+        let tickets = Self::new(self.docker.clone()).tickets_of(group).await?;
+        Ok(tickets.into_iter().find(|ticket| !ticket.labels.state.is_terminal()))
     }
 
     pub fn clock(&self) -> Clock {
         self.docker.clock()
     }
 
-    fn read(&self, config: &ConfigObject) -> Option<ChangeSlot> {
-        let slot = ChangeSlot::read(&config.id, config.index, config.created, &config.name, &config.labels)?;
-        Some(ChangeSlot { written: config.updated, clock_offset: self.docker.clock_offset(), ..slot })
+    fn read(&self, config: &ConfigObject) -> Option<ChangeTicket> {
+        let ticket = ChangeTicket::read(&config.id, config.index, config.created, &config.name, &config.labels)?;
+        Some(ChangeTicket { written: config.updated, clock_offset: self.docker.clock_offset(), ..ticket })
     }
 
-    /// Lists all slots of all groups.
-    pub async fn slots(&self) -> Result<Vec<ChangeSlot>, DockerError> {
+    /// Lists all tickets of all groups.
+    pub async fn tickets(&self) -> Result<Vec<ChangeTicket>, DockerError> {
         self.store.labelled(&[LABEL_V], |config| self.read(&config)).await
     }
 
-    /// Lists all slots of all groups, also those in the swarm's own store if this journal is on disk, as far as they can be
+    /// Lists all tickets of all groups, also those in the swarm's own store if this journal is on disk, as far as they can be
     /// read there.
-    pub(crate) async fn all_slots(&self) -> Result<Vec<ChangeSlot>, DockerError> {
-        let mut slots = self.slots().await?;
+    pub(crate) async fn all_tickets(&self) -> Result<Vec<ChangeTicket>, DockerError> {
+        let mut tickets = self.tickets().await?;
         if self.is_local() {
-            slots.extend(Self::new(self.docker.clone()).slots().await.unwrap_or_default());
+            tickets.extend(Self::new(self.docker.clone()).tickets().await.unwrap_or_default());
         }
-        Ok(slots)
+        Ok(tickets)
     }
 
-    /// Lists a group's slots, by number.
-    pub(crate) async fn slots_of(&self, group: &GroupKey) -> Result<Vec<ChangeSlot>, DockerError> {
+    /// Lists a group's tickets, by number.
+    pub(crate) async fn tickets_of(&self, group: &GroupKey) -> Result<Vec<ChangeTicket>, DockerError> {
         let hash = group.hash();
         let filter = format!("{LABEL_GROUP}={hash}");
-        let of_group = |config: ConfigObject| self.read(&config).filter(|slot| slot.group_hash == hash);
-        let mut slots = self.store.labelled(&[LABEL_V, &filter], of_group).await?;
-        slots.sort_by_key(|slot| slot.seq);
-        Ok(slots)
+        let of_group = |config: ConfigObject| self.read(&config).filter(|ticket| ticket.group_hash == hash);
+        let mut tickets = self.store.labelled(&[LABEL_V, &filter], of_group).await?;
+        tickets.sort_by_key(|ticket| ticket.seq);
+        Ok(tickets)
     }
 
-    /// Reads a slot; `None` if its config no longer exists.
-    pub async fn slot(&self, config: &str) -> Result<Option<ChangeSlot>, DockerError> {
+    /// Reads a ticket; `None` if its config no longer exists.
+    pub async fn ticket(&self, config: &str) -> Result<Option<ChangeTicket>, DockerError> {
         Ok(found(self.store.get(config).await)?.and_then(|config| self.read(&config)))
     }
 
@@ -188,43 +188,43 @@ impl Journal {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Creates a slot: the one Raft write that is claim, intent and order at once.
+    /// Creates a ticket: the one Raft write that is claim, intent and order at once.
     ///
-    /// `version` is the format version that the change needs. After any reply the slot is read back: it is ours only if change, owner, state and beat are exactly what
+    /// `version` is the format version that the change needs. After any reply the ticket is read back: it is ours only if change, owner, state and beat are exactly what
     /// was written. `Err` means that the result is unknown, and that the claim may still appear.
     pub async fn claim(
         &self,
         group: &GroupKey,
         seq: u64,
         change: &ChangeId,
-        labels: &SlotContent,
+        labels: &TicketContent,
         version: u32,
     ) -> Result<ClaimResult, DockerError> {
-        let name = slot_name(group, seq);
+        let name = ticket_name(group, seq);
         let written = labels.write(version, &group.hash(), change);
         let data = serde_json::json!({ "v": version, "change": change }).to_string();
         let reply = self.store.create(&name, &written, data.as_bytes()).await;
         let stored = found(self.store.get(&name).await)?;
         match (stored.map(|config| self.read(&config)), reply) {
-            // Without a version it is in no list of slots, so that no plan will ever know it.
+            // Without a version it is in no list of tickets, so that no plan will ever know it.
             (Some(None), _) => Ok(ClaimResult::Blocked(name)),
-            (Some(Some(slot)), _) if slot.v == 0 => Ok(ClaimResult::Blocked(name)),
-            (Some(Some(slot)), _) => {
-                let ours = slot.change == *change && !slot.is_foreign() && slot.labels.is_stored_as(labels);
-                Ok(if ours { ClaimResult::Ours(Box::new(slot)) } else { ClaimResult::Taken(Box::new(slot)) })
+            (Some(Some(ticket)), _) if ticket.v == 0 => Ok(ClaimResult::Blocked(name)),
+            (Some(Some(ticket)), _) => {
+                let ours = ticket.change == *change && !ticket.is_foreign() && ticket.labels.is_stored_as(labels);
+                Ok(if ours { ClaimResult::Ours(Box::new(ticket)) } else { ClaimResult::Taken(Box::new(ticket)) })
             }
             (None, Err(fault)) => Err(fault),
-            (None, Ok(())) => Err(DockerError::bad("the claim", "the slot was written but does not exist")),
+            (None, Ok(())) => Err(DockerError::bad("the claim", "the ticket was written but does not exist")),
         }
     }
 
-    /// Swaps a slot's labels at the index last read. Whatever the reply, only reading the slot back shows
+    /// Swaps a ticket's labels at the index last read. Whatever the reply, only reading the ticket back shows
     /// whether the swap took effect.
-    pub async fn swap(&self, slot: &ChangeSlot, labels: &SlotContent) -> Result<(), DockerError> {
-        let group = slot.group_hash.clone();
-        let name = format!("{SLOT}{group}.{}", slot.seq);
-        let written = labels.write(slot.v, &group, &slot.change);
-        self.store.relabel(&slot.config, slot.index, &name, &written).await
+    pub async fn swap(&self, ticket: &ChangeTicket, labels: &TicketContent) -> Result<(), DockerError> {
+        let group = ticket.group_hash.clone();
+        let name = format!("{TICKET}{group}.{}", ticket.seq);
+        let written = labels.write(ticket.v, &group, &ticket.change);
+        self.store.relabel(&ticket.config, ticket.index, &name, &written).await
     }
 
     /// Writes the events of a change, without the oldest ones if they are too many; best effort.
@@ -256,7 +256,7 @@ impl Journal {
         let read = |config: ConfigObject| {
             StoredConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
         };
-        for chain in doomed(&self.store.named(&[RECORD, SLOT, LOG], read).await?) {
+        for chain in doomed(&self.store.named(&[RECORD, TICKET, LOG], read).await?) {
             for id in chain {
                 if let Err(fault) = self.store.remove(&id).await {
                     tracing::info!(%fault, "left for the next time");
@@ -294,34 +294,34 @@ fn found(reply: Result<ConfigObject, DockerError>) -> Result<Option<ConfigObject
 // The liveness of the owner of an unfinished change. The wait is only a courtesy: with writes stuck, a live owner looks the
 // same as a dead one, and a takeover is safe in both cases.
 
-/// The interval between two reads of a slot.
+/// The interval between two reads of a ticket.
 const LOOK: Duration = Duration::from_secs(1);
 /// The number of failed reads in a row after which the wait fails.
 const TRIES: u32 = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// An owner that keeps writing its slot.
+    /// An owner that keeps writing its ticket.
     Alive,
-    /// An owner that ended the change or gave it up, whose process has ended, or whose slot did not change for the whole
+    /// An owner that ended the change or gave it up, whose process has ended, or whose ticket did not change for the whole
     /// wait.
     Unresponsive,
 }
 
 /// Returns whether it is certain, without a wait, that nobody holds the change.
-pub fn is_given_up(slot: &ChangeSlot, observer: &Process) -> bool {
-    slot.labels.owner.is_empty() || observer.sees_end_of(&slot.labels.home)
+pub fn is_given_up(ticket: &ChangeTicket, observer: &Process) -> bool {
+    ticket.labels.owner.is_empty() || observer.sees_end_of(&ticket.labels.home)
 }
 
 impl Journal {
     /// Lists the jobs that no running change has, by their names.
     pub async fn left_jobs(&self) -> Result<Vec<String>, DockerError> {
         let (jobs, mut left) = (self.docker.jobs().await?, Vec::new());
-        let slots = if jobs.is_empty() { Vec::new() } else { self.all_slots().await? };
+        let tickets = if jobs.is_empty() { Vec::new() } else { self.all_tickets().await? };
         for (name, change) in jobs {
-            let slot = slots.iter().find(|slot| *slot.change == change && !slot.labels.state.is_terminal());
-            match slot {
-                Some(slot) if self.liveness(&mut slot.clone()).await? == Liveness::Alive => {}
+            let ticket = tickets.iter().find(|ticket| *ticket.change == change && !ticket.labels.state.is_terminal());
+            match ticket {
+                Some(ticket) if self.liveness(&mut ticket.clone()).await? == Liveness::Alive => {}
                 _ => left.push(name),
             }
         }
@@ -333,32 +333,32 @@ impl Journal {
         Ok(left)
     }
 
-    /// Returns whether an owner still writes one of these slots. Each silent owner takes the whole wait.
-    pub async fn has_live_owner(&self, slots: &[ChangeSlot]) -> Result<bool, DockerError> {
-        for slot in slots {
-            if self.liveness(&mut slot.clone()).await? == Liveness::Alive {
+    /// Returns whether an owner still writes one of these tickets. Each silent owner takes the whole wait.
+    pub async fn has_live_owner(&self, tickets: &[ChangeTicket]) -> Result<bool, DockerError> {
+        for ticket in tickets {
+            if self.liveness(&mut ticket.clone()).await? == Liveness::Alive {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    /// Watches a slot until its owner shows that it is alive, or has not written it for long enough; keeps `slot` up to date.
+    /// Watches a ticket until its owner shows that it is alive, or has not written it for long enough; keeps `ticket` up to date.
     ///
     /// One write proves nothing: an owner that was stopped or killed can have one on its way. It cannot have two, because it
     /// reads each back before it sends the next.
     ///
     /// # Errors
-    /// Fails if the slot cannot be read for a long time.
-    pub(crate) async fn liveness(&self, slot: &mut ChangeSlot) -> Result<Liveness, DockerError> {
+    /// Fails if the ticket cannot be read for a long time.
+    pub(crate) async fn liveness(&self, ticket: &mut ChangeTicket) -> Result<Liveness, DockerError> {
         let clock = self.clock();
-        let (mut still, mut failed, mut has_moved) = (SlotIdleTimer::default(), 0, false);
-        while !slot.labels.state.is_terminal() && !is_given_up(slot, self.docker.process()) {
+        let (mut still, mut failed, mut has_moved) = (TicketIdleTimer::default(), 0, false);
+        while !ticket.labels.state.is_terminal() && !is_given_up(ticket, self.docker.process()) {
             let asked = clock.boottime();
-            match self.slot(&slot.config).await {
-                Ok(Some(now)) if now.index != slot.index => {
-                    let is_taken = !now.labels.owner.is_empty() && now.labels.owner != slot.labels.owner;
-                    *slot = now;
+            match self.ticket(&ticket.config).await {
+                Ok(Some(now)) if now.index != ticket.index => {
+                    let is_taken = !now.labels.owner.is_empty() && now.labels.owner != ticket.labels.owner;
+                    *ticket = now;
                     if has_moved || is_taken {
                         return Ok(Liveness::Alive);
                     }
@@ -371,7 +371,7 @@ impl Journal {
                         return Ok(Liveness::Unresponsive);
                     }
                 }
-                // The next process that writes the slot finds out that it was removed.
+                // The next process that writes the ticket finds out that it was removed.
                 Ok(None) => return Ok(Liveness::Unresponsive),
                 Err(fault) if failed >= TRIES => return Err(fault),
                 Err(_) => {

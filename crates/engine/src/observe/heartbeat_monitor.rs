@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use pinnace_core::journal::{ChangeSlot, SlotIdleTimer};
+use pinnace_core::journal::{ChangeTicket, TicketIdleTimer};
 use pinnace_core::time::Time;
 use pinnace_core::world::{Observation, World};
 use tokio::time::Instant;
@@ -12,22 +12,22 @@ use crate::cluster::Cluster;
 use crate::journal::{Journal, is_given_up};
 use crate::process::Process;
 
-/// The interval between two reads of the open slots.
+/// The interval between two reads of the open tickets.
 const LOOK: Duration = Duration::from_secs(3);
 
 /// A live owner writes within this time. It confirms the date of a heartbeat, which a wrong clock can make look old.
 const MISSED_BEAT: Duration = Duration::from_secs(5);
 
-/// The slots that have an owner, by their config's id.
+/// The tickets that have an owner, by their config's id.
 pub(super) struct HeartbeatMonitor {
-    slots: BTreeMap<String, SlotIdleTimer>,
+    tickets: BTreeMap<String, TicketIdleTimer>,
     next: Instant,
 }
 
-/// One read of a slot, with the times of request and answer, by a clock that includes suspension.
-pub(super) struct SlotRead {
+/// One read of a ticket, with the times of request and answer, by a clock that includes suspension.
+pub(super) struct TicketRead {
     config: String,
-    slot: Option<ChangeSlot>,
+    ticket: Option<ChangeTicket>,
     asked: Duration,
     answered: Duration,
     at: Time,
@@ -35,62 +35,62 @@ pub(super) struct SlotRead {
 
 impl HeartbeatMonitor {
     pub(super) fn new() -> Self {
-        Self { slots: BTreeMap::new(), next: Instant::now() + LOOK }
+        Self { tickets: BTreeMap::new(), next: Instant::now() + LOOK }
     }
 
-    /// Records a slot as read; one without an owner, or of an ended change, is not watched any more.
-    pub(super) fn learn(&mut self, slot: &ChangeSlot) {
-        if slot.labels.state.is_terminal() || slot.labels.owner.is_empty() {
-            self.slots.remove(&slot.config);
+    /// Records a ticket as read; one without an owner, or of an ended change, is not watched any more.
+    pub(super) fn learn(&mut self, ticket: &ChangeTicket) {
+        if ticket.labels.state.is_terminal() || ticket.labels.owner.is_empty() {
+            self.tickets.remove(&ticket.config);
         } else {
-            self.slots.entry(slot.config.clone()).or_default();
+            self.tickets.entry(ticket.config.clone()).or_default();
         }
     }
 
-    /// Returns the time of the next read, if there are slots to read.
+    /// Returns the time of the next read, if there are tickets to read.
     pub(super) fn due(&self) -> Option<Instant> {
-        (!self.slots.is_empty()).then_some(self.next)
+        (!self.tickets.is_empty()).then_some(self.next)
     }
 
-    /// Returns the slots to read now, by their config's id, and schedules the next read.
+    /// Returns the tickets to read now, by their config's id, and schedules the next read.
     pub(super) fn take(&mut self) -> Vec<String> {
         self.next = Instant::now() + LOOK;
-        self.slots.keys().cloned().collect()
+        self.tickets.keys().cloned().collect()
     }
 
     /// Records what was read, and returns what it shows about each owner.
-    pub(super) fn heard(&mut self, reads: Vec<SlotRead>, observer: &Process) -> Vec<Observation> {
+    pub(super) fn heard(&mut self, reads: Vec<TicketRead>, observer: &Process) -> Vec<Observation> {
         let mut seen = Vec::new();
-        for SlotRead { config, slot, asked, answered, at } in reads {
-            let Some(still) = self.slots.get_mut(&config) else { continue };
-            let Some(slot) = slot else {
+        for TicketRead { config, ticket, asked, answered, at } in reads {
+            let Some(still) = self.tickets.get_mut(&config) else { continue };
+            let Some(ticket) = ticket else {
                 still.failed();
                 continue;
             };
-            let silent = still.read(slot.index, asked, answered) || is_given_up(&slot, observer);
-            let overdue = slot.is_overdue(at) && still.idle(asked) >= MISSED_BEAT;
-            self.learn(&slot);
-            let slot = Box::new(slot);
+            let silent = still.read(ticket.index, asked, answered) || is_given_up(&ticket, observer);
+            let overdue = ticket.is_overdue(at) && still.idle(asked) >= MISSED_BEAT;
+            self.learn(&ticket);
+            let ticket = Box::new(ticket);
             seen.push(if silent {
-                Observation::Silent(slot)
+                Observation::Silent(ticket)
             } else if overdue {
-                Observation::Overdue(slot)
+                Observation::Overdue(ticket)
             } else {
-                Observation::ChangeSlot(slot)
+                Observation::ChangeTicket(ticket)
             });
         }
         seen
     }
 }
 
-/// Reads slots one after another.
-pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<SlotRead> {
+/// Reads tickets one after another.
+pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<TicketRead> {
     let clock = journal.clock();
     let mut reads = Vec::new();
     for config in configs {
         let asked = clock.boottime();
-        let slot = journal.slot(&config).await.ok().flatten().map(super::cleaned);
-        reads.push(SlotRead { config, slot, asked, answered: clock.boottime(), at: clock.now() });
+        let ticket = journal.ticket(&config).await.ok().flatten().map(super::cleaned);
+        reads.push(TicketRead { config, ticket, asked, answered: clock.boottime(), at: clock.now() });
     }
     reads
 }
@@ -100,23 +100,23 @@ impl Cluster {
     /// is only for verbs that show whether a change is running.
     pub async fn check_owners(&self, world: &mut World) {
         let clock = self.journal.clock();
-        let suspects: Vec<ChangeSlot> = world
+        let suspects: Vec<ChangeTicket> = world
             .histories()
             .filter_map(|history| history.unfinished())
             .filter(|entry| {
-                entry.missing_owner().is_none() && !entry.slot.is_foreign() && entry.slot.is_overdue(clock.now())
+                entry.missing_owner().is_none() && !entry.ticket.is_foreign() && entry.ticket.is_overdue(clock.now())
             })
-            .map(|entry| entry.slot.clone())
+            .map(|entry| entry.ticket.clone())
             .collect();
         if suspects.is_empty() {
             return;
         }
         tokio::time::sleep(MISSED_BEAT).await;
-        for slot in suspects {
-            if let Ok(Some(read)) = self.journal.slot(&slot.config).await
-                && read.index == slot.index
+        for ticket in suspects {
+            if let Ok(Some(read)) = self.journal.ticket(&ticket.config).await
+                && read.index == ticket.index
             {
-                world.apply(Observation::Overdue(Box::new(slot)), clock.now());
+                world.apply(Observation::Overdue(Box::new(ticket)), clock.now());
             }
         }
     }

@@ -1,14 +1,14 @@
 //! Observation of a cluster: the input of a [`World`].
 //!
 //! The first screen takes five calls: a ping, then concurrently the engine's own facts, the nodes, the services
-//! and the journal's slots. Then come the event stream, the running tasks, and the histories of services in doubt or in
+//! and the journal's tickets. Then come the event stream, the running tasks, and the histories of services in doubt or in
 //! view. Tasks send no events and counts change without one, so both are listed again: every few seconds
 //! while the operator is active, else once a minute.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::journal::{ChangeSlot, SlotContent, local_log};
+use pinnace_core::journal::{ChangeTicket, TicketContent, local_log};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
 use pinnace_core::text::problem::Problem;
@@ -134,8 +134,8 @@ pub async fn snapshot(
 ) -> Result<Vec<Observation>, DockerError> {
     let docker = &cluster.docker;
     docker.ping().await?;
-    let (info, nodes, services, slots) =
-        tokio::join!(docker.info(), confirmed_nodes(docker), docker.list_services(None), slots(&cluster.journal));
+    let (info, nodes, services, tickets) =
+        tokio::join!(docker.info(), confirmed_nodes(docker), docker.list_services(None), tickets(&cluster.journal));
     let (ApiListing { items: nodes, unreadable: odd_nodes }, ApiListing { items: services, unreadable: odd_services }) =
         (nodes?, services?);
     let mut memory = TaskPollSelector::default();
@@ -150,11 +150,12 @@ pub async fn snapshot(
     seen.extend(docker.keeps_releases().then_some(Observation::KeepsReleases(true)));
     seen.push(Observation::Unreadable(ApiList::Nodes, odd_nodes));
     seen.push(Observation::Unreadable(ApiList::Services, odd_services));
-    match slots {
-        Ok(slots) => {
-            let is_left = |slot: &&ChangeSlot| !slot.labels.state.is_terminal() && is_given_up(slot, docker.process());
-            let left: Vec<ChangeSlot> = slots.iter().filter(is_left).cloned().collect();
-            seen.push(Observation::Slots(slots));
+    match tickets {
+        Ok(tickets) => {
+            let is_left =
+                |ticket: &&ChangeTicket| !ticket.labels.state.is_terminal() && is_given_up(ticket, docker.process());
+            let left: Vec<ChangeTicket> = tickets.iter().filter(is_left).cloned().collect();
+            seen.push(Observation::Tickets(tickets));
             seen.extend(left.into_iter().map(|slot| Observation::Silent(Box::new(slot))));
         }
         Err(fault) => seen.push(unreadable(&fault)),
@@ -181,21 +182,21 @@ fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
     running.map(|task| task.service.clone()).collect()
 }
 
-/// Returns the observation that the journal's slots cannot be read.
+/// Returns the observation that the journal's tickets cannot be read.
 pub fn unreadable(fault: &DockerError) -> Observation {
-    tracing::warn!(%fault, "the journal's slots cannot be read");
+    tracing::warn!(%fault, "the journal's tickets cannot be read");
     Observation::UnreadableJournal(Problem::new(fault.why(), fault.hint()))
 }
 
-/// Reads the journal's slots, with their texts cleaned for the screen; a process that writes a slot reads it
+/// Reads the journal's tickets, with their texts cleaned for the screen; a process that writes a ticket reads it
 /// again.
-async fn slots(journal: &Journal) -> Result<Vec<ChangeSlot>, DockerError> {
-    Ok(journal.slots().await?.into_iter().map(cleaned).collect())
+async fn tickets(journal: &Journal) -> Result<Vec<ChangeTicket>, DockerError> {
+    Ok(journal.tickets().await?.into_iter().map(cleaned).collect())
 }
 
-fn cleaned(slot: ChangeSlot) -> ChangeSlot {
-    let labels = slot.labels;
-    let labels = SlotContent {
+fn cleaned(ticket: ChangeTicket) -> ChangeTicket {
+    let labels = ticket.labels;
+    let labels = TicketContent {
         group: clean(&labels.group),
         owner: clean(&labels.owner),
         by: clean(&labels.by),
@@ -205,7 +206,7 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
         extra: labels.extra.into_iter().map(|(key, value)| (clean(&key), clean(&value))).collect(),
         ..labels
     };
-    ChangeSlot { change: clean(&slot.change).into(), labels, ..slot }
+    ChangeTicket { change: clean(&ticket.change).into(), labels, ..ticket }
 }
 
 /// Reads task histories by service. A missing service has none, and does not affect those of the others.
@@ -289,7 +290,7 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use pinnace_core::change::ChangeState;
-    use pinnace_core::journal::{SlotContent, slot_name};
+    use pinnace_core::journal::{TicketContent, ticket_name};
     use pinnace_core::sample;
     use pinnace_core::swarm::GroupKey;
     use pinnace_core::time::Time;
@@ -354,7 +355,7 @@ mod tests {
     }
 
     fn config(seq: u64, state: &str) -> Value {
-        let labels = SlotContent {
+        let labels = TicketContent {
             group: group().to_string(),
             owner: String::new(),
             beat: 0,
@@ -369,7 +370,7 @@ mod tests {
             extra: BTreeMap::new(),
         };
         json!({"ID": format!("c{seq}"), "Version": {"Index": 5}, "CreatedAt": "2026-11-20T09:00:00Z", "Spec": {
-        "Name": slot_name(&group(), seq), "Labels": labels.write(1, &group().hash(), "change"), "Data": "e30="}})
+        "Name": ticket_name(&group(), seq), "Labels": labels.write(1, &group().hash(), "change"), "Data": "e30="}})
     }
 
     struct ObserverHarness {
@@ -415,8 +416,8 @@ mod tests {
         assert_eq!(calls[0], "GET /_ping");
         let mut lists = calls[1..5].to_vec();
         lists.sort();
-        let slots = r#"GET /configs?filters={"label":["pinnace.v"]}"#;
-        assert_eq!(lists, [slots, "GET /info", "GET /nodes", "GET /services?status=true"]);
+        let tickets = r#"GET /configs?filters={"label":["pinnace.v"]}"#;
+        assert_eq!(lists, [tickets, "GET /info", "GET /nodes", "GET /services?status=true"]);
         assert!(calls[5..].iter().any(|call| call.starts_with("GET /events?filters=") && call.contains("&since=")));
         // Histories are read for the tasks on the node that is down, and for those that the list of running ones puts in doubt.
         let on_node = calls.iter().filter(|call| call.contains(r#""node":["#)).count();
@@ -430,7 +431,7 @@ mod tests {
         }
         assert!(world.is_painted() && world.knows_journal() && !world.engine.swarm.is_empty());
         assert_eq!(world.link, ConnectionState::Live);
-        assert_eq!(world.history(&group()).newest().unwrap().slot.labels.by, "op");
+        assert_eq!(world.history(&group()).newest().unwrap().ticket.labels.by, "op");
         assert_eq!(links(&seen), [&ConnectionState::Live]);
         watched.stop().await;
     }
@@ -496,7 +497,7 @@ mod tests {
         let seen = watched.seen();
         assert!(seen.iter().any(|one| matches!(one, Observation::UnreadableJournal(_))), "{seen:?}");
         sleep(Duration::from_secs(6)).await;
-        assert!(watched.seen().iter().any(|one| matches!(one, Observation::Slots(_))));
+        assert!(watched.seen().iter().any(|one| matches!(one, Observation::Tickets(_))));
         watched.stop().await;
     }
 
@@ -528,7 +529,7 @@ mod tests {
         let seen = watched.seen();
         assert!(seen.contains(&Observation::GoneServices(vec!["gone".into()])));
         assert!(seen.contains(&Observation::GoneServices(vec!["aaa".into(), "bbb".into()])), "not in the answer: gone");
-        assert!(seen.iter().any(|one| matches!(one, Observation::ChangeSlot(slot) if slot.seq == 2)));
+        assert!(seen.iter().any(|one| matches!(one, Observation::ChangeTicket(ticket) if ticket.seq == 2)));
         watched.stop().await;
     }
 
@@ -552,7 +553,7 @@ mod tests {
         let seen = watched.seen();
         assert_eq!(links(&seen).last(), Some(&&ConnectionState::Live));
         assert!(seen.iter().any(|one| matches!(one, Observation::Services(_))), "everything is listed again");
-        assert!(seen.iter().any(|one| matches!(one, Observation::Slots(_))));
+        assert!(seen.iter().any(|one| matches!(one, Observation::Tickets(_))));
         watched.stop().await;
     }
 

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, TryFutureExt as _};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use pinnace_core::journal::{ChangeSlot, SLOT};
+use pinnace_core::journal::{ChangeTicket, TICKET};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Task};
 use pinnace_core::world::{ApiList, ConnectionState, EngineInfo, Observation};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::heartbeat_monitor::{HeartbeatMonitor, SlotRead, read_all};
+use super::heartbeat_monitor::{HeartbeatMonitor, TicketRead, read_all};
 use super::manager_contact::ManagerContact;
 use super::task_poll_selector::TaskPollSelector;
 use super::{
-    OperatorAttention, SLICE, SessionEnd, cleaned, confirmed_nodes, histories_of, left_running, listed, slots,
+    OperatorAttention, SLICE, SessionEnd, cleaned, confirmed_nodes, histories_of, left_running, listed, tickets,
     unreadable,
 };
 use crate::cluster::Cluster;
@@ -45,8 +45,8 @@ enum CallKind {
     OnNode,
     NodeInView,
     Histories,
-    Slots,
-    ChangeSlot,
+    Tickets,
+    ChangeTicket,
     Open,
 }
 
@@ -60,9 +60,9 @@ enum CallResult {
     OnNode(Vec<Task>),
     NodeInView { node: NodeId, tasks: Vec<Task> },
     Histories(BTreeMap<ServiceId, Vec<Task>>),
-    Slots(Vec<ChangeSlot>),
-    ChangeSlot(Box<ChangeSlot>),
-    Open(Vec<SlotRead>),
+    Tickets(Vec<ChangeTicket>),
+    ChangeTicket(Box<ChangeTicket>),
+    Open(Vec<TicketRead>),
 }
 
 /// The calls to make next.
@@ -71,7 +71,7 @@ struct QueuedReads {
     /// The kinds of complete lists to read.
     whole: BTreeSet<CallKind>,
     some: BTreeSet<ServiceId>,
-    slot: BTreeSet<String>,
+    ticket: BTreeSet<String>,
     on_nodes: BTreeSet<NodeId>,
     histories: BTreeSet<ServiceId>,
 }
@@ -102,7 +102,7 @@ pub(super) struct Session<'a, F> {
     is_asked: bool,
     /// Set while the services are read for such an order.
     is_answering: bool,
-    /// The calls that failed without ending the session, and are repeated until they succeed: without the journal's slots no
+    /// The calls that failed without ending the session, and are repeated until they succeed: without the journal's tickets no
     /// change can be planned, and without the engine's facts nothing is known of earlier events.
     failed: BTreeSet<CallKind>,
 }
@@ -127,7 +127,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             calls: FuturesUnordered::new(),
             flying: BTreeSet::new(),
             due: QueuedReads {
-                whole: [CallKind::Engine, CallKind::Nodes, CallKind::Services, CallKind::Slots].into(),
+                whole: [CallKind::Engine, CallKind::Nodes, CallKind::Services, CallKind::Tickets].into(),
                 ..QueuedReads::default()
             },
             gather: None,
@@ -210,11 +210,11 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                     self.due.whole.extend([CallKind::Running, CallKind::NodeInView]);
                     // A folder sends no events, and a list that failed is not repeated by one.
                     self.due.whole.extend(self.failed.iter().copied());
-                    self.due.whole.extend(self.journal.is_local().then_some(CallKind::Slots));
+                    self.due.whole.extend(self.journal.is_local().then_some(CallKind::Tickets));
                 }
                 if open_at.is_some_and(|open| now >= open) {
-                    let (journal, slots) = (self.journal, self.open.take());
-                    self.begin(CallKind::Open, async move { Ok(CallResult::Open(read_all(journal, slots).await)) });
+                    let (journal, tickets) = (self.journal, self.open.take());
+                    self.begin(CallKind::Open, async move { Ok(CallResult::Open(read_all(journal, tickets).await)) });
                 }
                 if self.gather.is_some_and(|gather| now >= gather) {
                     self.gather = None;
@@ -264,7 +264,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 CallKind::Services,
                 CallKind::Running,
                 CallKind::NodeInView,
-                CallKind::Slots,
+                CallKind::Tickets,
             ]);
         }
     }
@@ -280,11 +280,11 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 }
                 ("service", _) => drop(self.due.some.insert(event.id.into())),
                 ("node", _) => drop(self.due.whole.insert(CallKind::Nodes)),
-                ("config", "remove") if event.name.starts_with(SLOT) => {
-                    self.due.slot.remove(&event.id);
-                    self.due.whole.insert(CallKind::Slots);
+                ("config", "remove") if event.name.starts_with(TICKET) => {
+                    self.due.ticket.remove(&event.id);
+                    self.due.whole.insert(CallKind::Tickets);
                 }
-                ("config", _) if event.name.starts_with(SLOT) => drop(self.due.slot.insert(event.id)),
+                ("config", _) if event.name.starts_with(TICKET) => drop(self.due.ticket.insert(event.id)),
                 ("config", _) if let Some(hash) = released_group(&event.name) => {
                     (self.out)(Observation::ReleasesChanged(hash.to_owned()));
                 }
@@ -314,7 +314,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                         docker.list_changed_services(None, &known).await.map(CallResult::Services)
                     });
                 }
-                CallKind::Slots => self.begin(kind, slots(journal).map_ok(CallResult::Slots)),
+                CallKind::Tickets => self.begin(kind, tickets(journal).map_ok(CallResult::Tickets)),
                 CallKind::NodeInView => {
                     let Some(node) = self.node.clone() else { continue };
                     self.begin(kind, async move {
@@ -342,13 +342,14 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 Ok(CallResult::Some { asked, found })
             });
         }
-        if !self.flying.contains(&CallKind::ChangeSlot)
-            && let Some(id) = self.due.slot.pop_first()
+        if !self.flying.contains(&CallKind::ChangeTicket)
+            && let Some(id) = self.due.ticket.pop_first()
         {
-            self.begin(CallKind::ChangeSlot, async move {
-                let read = journal.slot(&id).await?.map(cleaned);
-                let slot = read.ok_or_else(|| DockerError::bad("reading a slot of the journal", "it is not a slot"))?;
-                Ok(CallResult::ChangeSlot(Box::new(slot)))
+            self.begin(CallKind::ChangeTicket, async move {
+                let read = journal.ticket(&id).await?.map(cleaned);
+                let ticket =
+                    read.ok_or_else(|| DockerError::bad("reading a ticket of the journal", "it is not a ticket"))?;
+                Ok(CallResult::ChangeTicket(Box::new(ticket)))
             });
         }
         if !self.flying.contains(&CallKind::OnNode)
@@ -379,12 +380,12 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             Err(fault) if fault.is_not_found() && !matches!(kind, CallKind::Nodes | CallKind::Services) => {
                 return Ok(());
             }
-            Err(fault) if kind == CallKind::Slots => {
+            Err(fault) if kind == CallKind::Tickets => {
                 self.failed.insert(kind);
                 (self.out)(unreadable(&fault));
                 return Ok(());
             }
-            Err(fault) if matches!(kind, CallKind::Engine | CallKind::ChangeSlot) => {
+            Err(fault) if matches!(kind, CallKind::Engine | CallKind::ChangeTicket) => {
                 tracing::warn!(%fault, "not known for now");
                 self.failed.extend((kind == CallKind::Engine).then_some(kind));
                 return Ok(());
@@ -455,15 +456,15 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                     out(Observation::Tasks { service, tasks });
                 }
             }
-            CallResult::Slots(slots) => {
-                for slot in &slots {
-                    self.open.learn(slot);
+            CallResult::Tickets(tickets) => {
+                for ticket in &tickets {
+                    self.open.learn(ticket);
                 }
-                out(Observation::Slots(slots));
+                out(Observation::Tickets(tickets));
             }
-            CallResult::ChangeSlot(slot) => {
-                self.open.learn(&slot);
-                out(Observation::ChangeSlot(slot));
+            CallResult::ChangeTicket(ticket) => {
+                self.open.learn(&ticket);
+                out(Observation::ChangeTicket(ticket));
             }
             CallResult::Open(reads) => self.open.heard(reads, self.docker.process()).into_iter().for_each(out),
         }

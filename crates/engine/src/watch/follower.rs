@@ -111,7 +111,7 @@ impl<'a> Follower<'a> {
         let mut wants = failed_image_queries(&self.world, &mut self.facts, now);
         let timeline = incident_entries(&self.world, None);
         let unread = timeline.iter().take(NEWEST).filter_map(HistoryEntry::change).filter(|it| it.record.is_none());
-        wants.extend(unread.map(|change| FactQuery::Record(change.slot.change.clone())));
+        wants.extend(unread.map(|change| FactQuery::Record(change.ticket.change.clone())));
         wants.extend(self.world.watch_databases(&mut self.facts, false, now));
         wants.extend(self.recorder.queries().iter().cloned());
         wants

@@ -12,7 +12,7 @@ use pinnace_core::change::ChangeRecord;
 use pinnace_core::history::recording::Recording;
 use pinnace_core::image::registry::{FactQuery, FactUpdate};
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
-use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
+use pinnace_core::journal::{ChangeTicket, ExternalDeploy};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
@@ -54,7 +54,7 @@ pub struct ClusterWatch {
     attention: watch::Sender<OperatorAttention>,
     /// The id of the swarm, once the engine told it.
     swarm: watch::Receiver<Option<String>>,
-    /// The slots whose owners showed no sign of life, each with the version index at which that was observed.
+    /// The tickets whose owners showed no sign of life, each with the version index at which that was observed.
     silent: Arc<Mutex<BTreeMap<String, u64>>>,
     pings: Mutex<Option<JoinHandle<()>>>,
 }
@@ -75,8 +75,8 @@ impl ClusterWatch {
         let observer = observe(cluster.clone(), attended, move |seen| {
             match &seen {
                 Observation::Engine(engine) => drop(told.send_replace(Some(engine.swarm.clone()))),
-                Observation::Silent(slot) => {
-                    lock(&still).insert(slot.config.clone(), slot.index);
+                Observation::Silent(ticket) => {
+                    lock(&still).insert(ticket.config.clone(), ticket.index);
                 }
                 _ => {}
             }
@@ -182,9 +182,9 @@ impl ClusterWatch {
         });
     }
 
-    /// Returns whether the owner of a slot showed no sign of life, and has not written it since.
-    pub fn is_silent(&self, slot: &ChangeSlot) -> bool {
-        lock(&self.silent).get(&slot.config) == Some(&slot.index)
+    /// Returns whether the owner of a ticket showed no sign of life, and has not written it since.
+    pub fn is_silent(&self, ticket: &ChangeTicket) -> bool {
+        lock(&self.silent).get(&ticket.config) == Some(&ticket.index)
     }
 
     /// Records that the cluster is not watched any more, and removes the sampler.

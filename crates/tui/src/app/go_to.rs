@@ -65,7 +65,7 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
         PaletteTarget::Elsewhere(id, target) => go_to_cluster(state, id, effects) && go(state, *target, effects),
         PaletteTarget::Change(group, id) => {
             let Some(entry) = state.model.world().history(&group).find(&id) else { return false };
-            if entry.slot.labels.state.is_terminal() {
+            if entry.ticket.labels.state.is_terminal() {
                 state.push(OpenScreen::History(HistoryState::at_change(state.model.active, id)));
             } else {
                 let cluster = state.model.active;

@@ -189,14 +189,14 @@ impl FailedTaskLogs {
 
 /// Describes an unfinished change in one line, for the row of its group.
 pub fn describe(entry: &ChangeEntry) -> String {
-    if entry.slot.is_foreign() {
+    if entry.ticket.is_foreign() {
         return "unfinished change of a newer pinnace; update this one".to_owned();
     }
-    let labels = &entry.slot.labels;
+    let labels = &entry.ticket.labels;
 
     let by = operator_name(&labels.by);
     match entry.owner {
-        OwnerState::Released => format!("change {} is unfinished", entry.slot.name()),
+        OwnerState::Released => format!("change {} is unfinished", entry.ticket.name()),
         OwnerState::Overdue | OwnerState::Unresponsive => format!("unfinished, owner {by} unresponsive"),
         OwnerState::Owned => {
             if let Some(question) = labels.question() {
@@ -211,17 +211,17 @@ pub fn describe(entry: &ChangeEntry) -> String {
 
 /// Returns whether another console carries a change out, as far as its signs of life show, and waits for nobody.
 pub(crate) fn runs_elsewhere(entry: &ChangeEntry) -> bool {
-    let labels = &entry.slot.labels;
+    let labels = &entry.ticket.labels;
     labels.state == ChangeState::Running && entry.missing_owner().is_none() && labels.question().is_none()
 }
 
 /// Describes who holds an unfinished change, in a sentence that ends with `begun` (its start time in words, may
 /// be empty). The second sentence, if any, is its open question or advice on taking it over.
 pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String>) {
-    let by = clean(&entry.slot.labels.by);
-    let question = entry.slot.labels.question().map(|open| clean(&open.text));
+    let by = clean(&entry.ticket.labels.by);
+    let question = entry.ticket.labels.question().map(|open| clean(&open.text));
     match entry.owner {
-        _ if entry.slot.held_unit().is_some() => (format!("Held by {by}{begun}."), Some("Its first tasks are new, and the others wait. Any operator may decide:".to_owned())),
+        _ if entry.ticket.held_unit().is_some() => (format!("Held by {by}{begun}."), Some("Its first tasks are new, and the others wait. Any operator may decide:".to_owned())),
         OwnerState::Released => {
             (format!("Detached by {by}{begun}."), question.map(|asked| format!("It stopped: {asked}.")))
         }
@@ -247,7 +247,7 @@ pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
         return "Taking the change over: journaling that this console has it now".to_owned();
     };
-    let (by, most) = (clean(&entry.slot.labels.by), STILL.as_secs());
+    let (by, most) = (clean(&entry.ticket.labels.by), STILL.as_secs());
     format!(
         "Waiting for a sign of life from {by}, who may still run this change; after {most} s without one, it is yours"
     )

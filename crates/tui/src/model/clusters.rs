@@ -269,7 +269,7 @@ pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<Change
         return Some(id.unwrap_or_else(|| ChangeKey::Plan(local.plan.id.clone())));
     }
     let entry = cluster.world.history(group).unfinished()?;
-    Some(ChangeKey::Change(entry.slot.change.clone()))
+    Some(ChangeKey::Change(entry.ticket.change.clone()))
 }
 
 /// Returns the changes that this console is starting or running, each with its cluster.

@@ -104,7 +104,7 @@ impl Model {
                 .with_rules(&config.settings.trust, &config.settings.tag_patterns)
                 .with_control_plane(config.settings.control_plane(&cluster.name)),
             world: cluster.world.with_stuck_time(config.settings.stuck()),
-            ..one
+            ..cluster
         };
         let clusters = Clusters::new(clusters.into_iter().map(known).collect());
 

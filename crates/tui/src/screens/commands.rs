@@ -82,9 +82,9 @@ pub(crate) fn undo_change<'a>(
     let change = selection.change.clone().ok_or(Unavailable::NoRow)?;
     let group = selection.group.clone().ok_or(Unavailable::NotHere)?;
     let world = &model.clusters[cluster].world;
-    let entry = world.history(&group).newest_first().find(|entry| entry.slot.change == change);
+    let entry = world.history(&group).newest_first().find(|entry| entry.ticket.change == change);
     let entry = entry.ok_or(Unavailable::NoRow)?;
-    if !entry.slot.labels.state.is_terminal() {
+    if !entry.ticket.labels.state.is_terminal() {
         return Err(Unavailable::Unfinished);
     }
     if entry.record.as_ref().is_some_and(|record| record.plan.is_irreversible()) {
@@ -375,8 +375,8 @@ fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(
         return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
     }
     let history = world.history(&GroupKey::nodes());
-    let mut ended = history.newest_first().filter(|entry| entry.slot.labels.state.is_terminal());
-    let before = ended.find(|entry| entry.slot.seq < newest.slot.seq).and_then(|entry| entry.record.as_ref());
+    let mut ended = history.newest_first().filter(|entry| entry.ticket.labels.state.is_terminal());
+    let before = ended.find(|entry| entry.ticket.seq < newest.ticket.seq).and_then(|entry| entry.record.as_ref());
     if newest.left_nothing() || before.is_some_and(|before| plan.takes_back(&before.plan)) {
         return Err(Unavailable::Obstacle(format!("the last change of nodes was already undone; {older}")));
     }

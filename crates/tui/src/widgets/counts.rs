@@ -116,19 +116,19 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
 /// Counts the changes that other consoles carry out, and the unfinished ones that nobody does.
 fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     let world = &model.clusters[cluster].world;
-    // The journal's slot can be read before this console hears that it has claimed it, and after it has ended the change. Two
+    // The journal's ticket can be read before this console hears that it has claimed it, and after it has ended the change. Two
     // clusters can be one swarm.
     let own = |entry: &ChangeEntry| {
         let mut all =
             model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
         all.any(|(id, local)| match local.change() {
-            Some(change) => *change == entry.slot.change && (local.is_at_work() || local.progress.ended.is_some()),
-            None => id == cluster && local.is_starting() && entry.slot.group().as_ref() == Some(&local.plan.group),
+            Some(change) => *change == entry.ticket.change && (local.is_at_work() || local.progress.ended.is_some()),
+            None => id == cluster && local.is_starting() && entry.ticket.group().as_ref() == Some(&local.plan.group),
         })
     };
     let exists = |group: &GroupKey| *group == GroupKey::nodes() || world.members(group).next().is_some();
     let open = world.unfinished().filter(|entry| !own(entry));
-    let open = open.filter(|entry| entry.slot.group().is_some_and(|group| exists(&group)));
+    let open = open.filter(|entry| entry.ticket.group().is_some_and(|group| exists(&group)));
     let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_elsewhere(entry));
     (elsewhere.len(), unfinished.len())
 }

@@ -72,7 +72,7 @@ pub fn change(state: ChangeState) -> (&'static str, StyleRole) {
 pub(crate) fn timeline(entry: &HistoryEntry<'_>) -> (&'static str, StyleRole) {
     match entry {
         HistoryEntry::Change(entry) if entry.missing_owner().is_some() => change(ChangeState::Detached),
-        HistoryEntry::Change(entry) => change(entry.slot.labels.state),
+        HistoryEntry::Change(entry) => change(entry.ticket.labels.state),
         HistoryEntry::Event(happened) => event(happened),
         HistoryEntry::Gap(_) => ("┆", StyleRole::Unknown),
     }

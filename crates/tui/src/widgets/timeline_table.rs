@@ -30,9 +30,9 @@ pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign
     let (outcome, role) = symbols::timeline(entry);
     let text = if has_group { entry.describe_beside_group(model.offset) } else { entry.describe_at(model.offset) };
     let mut what = Vec::from_iter((!sign.is_empty()).then(|| (StyleRole::Accent, format!("{sign} "))));
-    what.extend(entry.change().map(|change| (StyleRole::Dim, format!("#{} ", change.slot.seq))));
+    what.extend(entry.change().map(|change| (StyleRole::Dim, format!("#{} ", change.ticket.seq))));
     what.push((StyleRole::Text, text + summary));
-    let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
+    let why = entry.change().map(|change| &change.ticket.labels.why).filter(|why| !why.is_empty());
     what.extend(why.map(|why| (StyleRole::Dim, format!("  “{}”", clean(why)))));
 
     Row::new([

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeRecord, ChangeState};
-use pinnace_core::journal::{ChangeSlot, SlotContent};
+use pinnace_core::journal::{ChangeTicket, TicketContent};
 use pinnace_core::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, StepState};
 use pinnace_core::reference::{ImageRef, Platform};
 use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
@@ -286,13 +286,13 @@ pub fn bad_night(well: usize) -> Vec<One> {
     all
 }
 
-/// Returns the observations that the observer would make of these services, nodes and slots.
-pub fn seen(services: Vec<One>, nodes: Vec<Node>, slots: Vec<ChangeSlot>) -> Vec<Observation> {
+/// Returns the observations that the observer would make of these services, nodes and tickets.
+pub fn seen(services: Vec<One>, nodes: Vec<Node>, tickets: Vec<ChangeTicket>) -> Vec<Observation> {
     let engine = EngineInfo { host: "mgr-1".into(), node: "mgr-1-id".into(), ..EngineInfo::default() };
     let mut seen =
         vec![Observation::Link(ConnectionState::Live), Observation::Engine(engine), Observation::Nodes(nodes)];
     seen.push(Observation::Services(services.iter().map(|one| one.service.clone()).collect()));
-    seen.push(Observation::Slots(slots));
+    seen.push(Observation::Tickets(tickets));
     let groups: BTreeSet<_> = services.iter().map(|one| pinnace_core::swarm::GroupKey::of(&one.service)).collect();
     seen.extend(groups.into_iter().map(|group| Observation::Sightings {
         group,
@@ -339,7 +339,7 @@ pub fn change(
     let key = pinnace_core::swarm::GroupKey::parse(group).unwrap();
     let id = format!("0199aa{seq:02}-{}", &key.hash()[..8]);
     let letters = if state == ChangeState::Done { StepState::Done } else { StepState::Failed };
-    let slot = ChangeSlot {
+    let ticket = ChangeTicket {
         config: format!("cfg-{id}"),
         index: 100 + seq,
         created: ago(hours * 3600),
@@ -349,7 +349,7 @@ pub fn change(
         v: 1,
         change: id.clone().into(),
         group_hash: key.hash(),
-        labels: SlotContent {
+        labels: TicketContent {
             group: group.into(),
             owner: String::new(),
             beat: 3,
@@ -388,7 +388,7 @@ pub fn change(
     };
     let record = ChangeRecord { v: 1, change: id.clone().into(), plan, extra: serde_json::Map::new() };
     vec![
-        Observation::ChangeSlot(Box::new(slot)),
+        Observation::ChangeTicket(Box::new(ticket)),
         Observation::Record { change: id.into(), record: Some(Box::new(record)) },
     ]
 }

@@ -243,9 +243,9 @@ pub fn on_node(width: u16, height: u16, name: &str) -> State {
 /// Returns the observations of a change that drained a worker, and of the tasks that the swarm keeps of it.
 pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
     let mut seen = change("swarm/nodes", 1, ChangeState::Done, 2, &[("wrk-3", "wrk-3", "", "")]);
-    if let Some(Observation::ChangeSlot(slot)) = seen.first_mut() {
-        "ann on mgr-1".clone_into(&mut slot.labels.by);
-        "replace disk".clone_into(&mut slot.labels.why);
+    if let Some(Observation::ChangeTicket(ticket)) = seen.first_mut() {
+        "ann on mgr-1".clone_into(&mut ticket.labels.by);
+        "replace disk".clone_into(&mut ticket.labels.why);
     }
     if let Some(Observation::Record { record: Some(record), .. }) = seen.last_mut() {
         let (path, before, after) = ("/Availability".into(), Some("active".into()), Some("drain".into()));
@@ -463,8 +463,8 @@ pub fn left(width: u16, height: u16) -> State {
         [unit("storefront-n1-host-1", "n1"), unit("storefront-n1-host-2", "n1"), unit("storefront-n2-host-3", "n2")];
     let units: Vec<_> = units.iter().map(|(service, member)| (*service, *member, old.as_str(), new.as_str())).collect();
     let mut seen = change("database/storefront", 1, ChangeState::Detached, 1, &units);
-    if let Some(pinnace_core::world::Observation::ChangeSlot(slot)) = seen.first_mut() {
-        slot.labels.units = vec![StepState::Done, StepState::Updating, StepState::Untouched];
+    if let Some(pinnace_core::world::Observation::ChangeTicket(ticket)) = seen.first_mut() {
+        ticket.labels.units = vec![StepState::Done, StepState::Updating, StepState::Untouched];
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     has_image(&mut state, "storefront-n1-host-1", &new);

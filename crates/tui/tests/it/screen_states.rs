@@ -123,7 +123,7 @@ fn observations(condition: Condition, needs_service: bool) -> Vec<Observation> {
         }
         Condition::Loading if needs_service => {
             let mut seen = fixture::seen(bad_night(9), six_nodes(), Vec::new());
-            let is_first = |one: &Observation| !matches!(one, Observation::Slots(_) | Observation::Sightings { .. });
+            let is_first = |one: &Observation| !matches!(one, Observation::Tickets(_) | Observation::Sightings { .. });
             seen.retain(is_first);
             seen
         }

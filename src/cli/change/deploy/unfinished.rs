@@ -6,7 +6,7 @@ use std::time::Duration;
 use pinnace_core::admission::Request;
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::ChangeSlot;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{EndedHold, ObjectStep, Plan, Proposal, ServiceFate, Step, StepState, Target};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -25,23 +25,23 @@ pub(super) struct Turn {
     /// The number of the newest change when it began to wait.
     behind: Option<u64>,
     /// That change as it was last read, if it had not ended.
-    rested: Option<ChangeSlot>,
+    rested: Option<ChangeTicket>,
 }
 
 impl Turn {
     /// Returns the change that was waited for, unless another one has begun since.
-    pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeSlot>, Failure> {
+    pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
         match newest(world, group) {
-            Some(slot) if Some(slot.seq) != self.behind => {
-                Err(not_started(slot, "got in first", "deploy again if yours is the newer version".to_owned()))
+            Some(ticket) if Some(ticket.seq) != self.behind => {
+                Err(not_started(ticket, "got in first", "deploy again if yours is the newer version".to_owned()))
             }
             _ => Ok(self.rested),
         }
     }
 }
 
-fn newest<'a>(world: &'a World, group: &GroupKey) -> Option<&'a ChangeSlot> {
-    world.history(group).newest().map(|entry| &entry.slot)
+fn newest<'a>(world: &'a World, group: &GroupKey) -> Option<&'a ChangeTicket> {
+    world.history(group).newest().map(|entry| &entry.ticket)
 }
 
 /// Makes an attempt once no change of the group runs. Of two that start together, the one that comes second waits for the other.
@@ -60,14 +60,16 @@ where
     }
     let mut may_wait_again = world.history(group).unfinished().is_none();
     loop {
-        let behind = newest(&world, group).map(|slot| slot.seq);
+        let behind = newest(&world, group).map(|ticket| ticket.seq);
         let rested = wait_for_rest(session, &world, group).await?;
         let refusal = match attempt(Some(Turn { behind, rested })).await {
             Err(refusal) if refusal.exit == Exit::Choice && std::mem::take(&mut may_wait_again) => refusal,
             ended => return ended,
         };
         world = session.world().await?;
-        let Some(other) = newest(&world, group).filter(|slot| Some(slot.seq) != behind) else { return Err(refusal) };
+        let Some(other) = newest(&world, group).filter(|ticket| Some(ticket.seq) != behind) else {
+            return Err(refusal);
+        };
         session.out.remark(&format!(
             "change {} by {} got in first; this deploy follows it",
             other.name(),
@@ -77,22 +79,22 @@ where
 }
 
 /// Waits while a change of the group runs, and returns it as it was last read.
-async fn wait_for_rest(session: &Session, world: &World, group: &GroupKey) -> Result<Option<ChangeSlot>, Failure> {
-    let Some(mut slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(None) };
-    let what = format!("change {} by {}", slot.name(), slot.labels.by);
+async fn wait_for_rest(session: &Session, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
+    let Some(mut ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { return Ok(None) };
+    let what = format!("change {} by {}", ticket.name(), ticket.labels.by);
     let now = session.cluster.docker.clock().boottime();
     let left = session.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_sub(now));
-    match tokio::time::timeout(left, awaiting(session, &what, session.cluster.journal.await_rest(&mut slot))).await {
-        Ok(rested) => Ok(rested.map(|()| Some(slot))?),
-        Err(_) => Err(not_started(&slot, "has not ended within the timeout", "deploy again".to_owned())),
+    match tokio::time::timeout(left, awaiting(session, &what, session.cluster.journal.await_rest(&mut ticket))).await {
+        Ok(rested) => Ok(rested.map(|()| Some(ticket))?),
+        Err(_) => Err(not_started(&ticket, "has not ended within the timeout", "deploy again".to_owned())),
     }
 }
 
 /// Returns whether the unfinished change of a stack is a deploy that the next one would wait for or take over, without a decision.
 pub(super) async fn would_give_way(session: &Session, world: &mut World, group: &GroupKey) -> Result<bool, Failure> {
-    let Some(slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else { return Ok(false) };
-    let plan = plan_of(session, world, group, &slot).await?.filter(Plan::deploys_file);
-    Ok(plan.is_some_and(|plan| !needs_decision(&slot, &plan, &Progress::of_slot(&slot, plan.steps.len()))))
+    let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { return Ok(false) };
+    let plan = plan_of(session, world, group, &ticket).await?.filter(Plan::deploys_file);
+    Ok(plan.is_some_and(|plan| !needs_decision(&ticket, &plan, &Progress::of_ticket(&ticket, plan.steps.len()))))
 }
 
 /// Reads the plan of the unfinished change.
@@ -100,15 +102,15 @@ async fn plan_of(
     session: &Session,
     world: &mut World,
     group: &GroupKey,
-    slot: &ChangeSlot,
+    ticket: &ChangeTicket,
 ) -> Result<Option<Plan>, Failure> {
-    session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), world, &mut Facts::default()).await?;
+    session.cluster.learn(&[FactQuery::Record(ticket.change.clone())].into(), world, &mut Facts::default()).await?;
     Ok(world.history(group).unfinished().and_then(|entry| entry.record.as_ref()).map(|record| record.plan.clone()))
 }
 
-fn not_started(slot: &ChangeSlot, why: &str, hint: String) -> Failure {
+fn not_started(ticket: &ChangeTicket, why: &str, hint: String) -> Failure {
     Failure {
-        message: format!("not started: change {} by {} {why}", slot.name(), slot.labels.by),
+        message: format!("not started: change {} by {} {why}", ticket.name(), ticket.labels.by),
         hint,
         exit: Exit::Choice,
     }
@@ -131,55 +133,60 @@ pub(super) struct Successor<'a> {
     pub left_out: &'a BTreeSet<String>,
     pub how: &'a ProposalArgs,
     /// From [`Turn::take`].
-    pub rested: Option<ChangeSlot>,
+    pub rested: Option<ChangeTicket>,
 }
 
 impl Successor<'_> {
     pub async fn end_unfinished(&self, world: &mut World, group: &GroupKey) -> Result<Earlier, Failure> {
         let Self { session, proposal, how, .. } = *self;
-        let Some(slot) = world.history(group).unfinished().map(|entry| entry.slot.clone()) else {
+        let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else {
             return Ok(Earlier::None);
         };
         let is_hotfix = proposal.files.is_empty();
-        let Some(plan) = &plan_of(session, world, group, &slot).await? else { return Ok(Earlier::None) };
-        let progress = &Progress::of_slot(&slot, plan.steps.len());
-        let request = |order| Request::TakeOver { change: &slot.change, plan, progress, order };
+        let Some(plan) = &plan_of(session, world, group, &ticket).await? else { return Ok(Earlier::None) };
+        let progress = &Progress::of_ticket(&ticket, plan.steps.len());
+        let request = |order| Request::TakeOver { change: &ticket.change, plan, progress, order };
         let rerun = Rerun {
-            silent_at: self.rested.as_ref().filter(|slot| slot.labels.question().is_none()).map(|slot| slot.index),
+            silent_at: self
+                .rested
+                .as_ref()
+                .filter(|ticket| ticket.labels.question().is_none())
+                .map(|ticket| ticket.index),
         };
         let is_same_verb = plan.deploy.is_some() && plan.is_hotfix() == is_hotfix;
         if is_same_verb && self.asks_for_all(world, plan, progress) {
-            session.out.remark(&format!("change {} is the same and has not ended; resuming it", slot.name()));
+            session.out.remark(&format!("change {} is the same and has not ended; resuming it", ticket.name()));
             let admitted = admit_change(session, request(OperatorCommand::Continue), &how.apply).await?;
             apply::compare_secrets(session, &proposal.kept_secrets).await?;
             return apply::follow(session, admitted, &how.apply, Some(rerun), how.json).await.map(Earlier::Finished);
         }
         if is_hotfix
-            || (slot.is_unbegun() && !is_same_verb)
+            || (ticket.is_unbegun() && !is_same_verb)
             || EndedHold::of(world, group).is_some_and(|hold| !hold.stands)
         {
             return Ok(Earlier::None);
         }
-        let choices = format!("`pinnace resume {}{}` lists the choices", slot.name(), session.option());
-        if !is_same_verb || needs_decision(&slot, plan, progress) {
-            return Err(not_started(&slot, "is not finished, and needs a decision", choices));
+        let choices = format!("`pinnace resume {}{}` lists the choices", ticket.name(), session.option());
+        if !is_same_verb || needs_decision(&ticket, plan, progress) {
+            return Err(not_started(&ticket, "is not finished, and needs a decision", choices));
         }
 
         let admitted = admit_change(session, request(OperatorCommand::KeepAsIs), &how.apply).await?;
         session
             .out
-            .remark(&format!("change {} was interrupted; this deploy takes over what it has written", slot.name()));
-        let start =
-            ExecutionStart::prepare(&session.cluster, admitted, slot.change.clone(), |slot| rerun.is_silent(slot))
-                .await;
-        let start = start.map_err(|refusal| apply::not_taken_over(&slot.name(), refusal))?;
+            .remark(&format!("change {} was interrupted; this deploy takes over what it has written", ticket.name()));
+        let start = ExecutionStart::prepare(&session.cluster, admitted, ticket.change.clone(), |ticket| {
+            rerun.is_silent(ticket)
+        })
+        .await;
+        let start = start.map_err(|refusal| apply::not_taken_over(&ticket.name(), refusal))?;
         let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
         let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode);
         let options = ExecuteOptions { is_rerun: true, settle: Duration::ZERO, ..options };
         let control = ChangeChannels { orders: unbounded_channel().1, events: unbounded_channel().0 };
         match awaiting(session, "the takeover", execute(session.cluster.clone(), start, options, control)).await? {
             RunOutcome::Ended(_) => Ok(Earlier::Closed),
-            _ => Err(not_started(&slot, "could not be ended", choices)),
+            _ => Err(not_started(&ticket, "could not be ended", choices)),
         }
     }
 
@@ -221,14 +228,14 @@ fn is_removed_since(world: &World, step: &Step, state: StepState) -> bool {
 }
 
 /// Returns whether an operator has stopped a deploy on purpose, or it has stopped for a risk.
-fn needs_decision(slot: &ChangeSlot, plan: &Plan, progress: &Progress) -> bool {
+fn needs_decision(ticket: &ChangeTicket, plan: &Plan, progress: &Progress) -> bool {
     let is_asked =
-        slot.labels.question().is_some_and(|open| open.concern.is_some() || open.question == Question::StepPause);
+        ticket.labels.question().is_some_and(|open| open.concern.is_some() || open.question == Question::StepPause);
     // The canary of a probe waits for nobody.
     let is_held = plan.active().any(|(at, step)| {
         progress.hold(at).stands()
             && progress.carries(at)
             && step.canary().is_some_and(|canary| canary.release_after != Some(0))
     });
-    is_asked || is_held || slot.held_unit().is_some()
+    is_asked || is_held || ticket.held_unit().is_some()
 }

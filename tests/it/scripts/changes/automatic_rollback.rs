@@ -57,7 +57,7 @@ async fn a_repaired_service_stays_repaired_after_a_kill() {
     apply(&operator, &["--json"]).await.exit(5);
     let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
     let claim = writes.iter().position(|write| write == "claim").unwrap() + 1;
-    let end = writes.iter().position(|write| write.starts_with("slot left")).unwrap() + 1;
+    let end = writes.iter().position(|write| write.starts_with("ticket left")).unwrap() + 1;
     for nth in (claim + 1..=end).step_by(sample::amount(3, 1)) {
         let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
         let first =
@@ -76,7 +76,7 @@ async fn a_repaired_service_stays_repaired_after_a_kill() {
         let context = format!("killed before write {nth} ({}): {ended:#}", writes[nth - 1]);
         assert_eq!((&ended["outcome"], &ended["units"][0]), (&json!("partial"), &json!("done")), "{context}");
         // The order to continue accepts a failure that the journal names already.
-        let is_named = writes[..nth - 1].iter().any(|write| write.starts_with("slot running df"));
+        let is_named = writes[..nth - 1].iter().any(|write| write.starts_with("ticket running df"));
         let second = if is_named { images(&swarm).await.remove(1) } else { format!("{HUB}/app:1") };
         assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), second], "{context}");
     }

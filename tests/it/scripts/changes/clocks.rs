@@ -19,7 +19,7 @@ fn with_clock(mut operator: Operator, seconds: i64) -> Operator {
 /// Returns an operator whose program is killed before it writes these states of the steps.
 fn killed_before(swarm: &Swarm, states: &'static str) -> Operator {
     swarm.behind("node-1", move |call, when| {
-        let is_due = when == When::Before && call.what().starts_with(&format!("slot running {states}"));
+        let is_due = when == When::Before && call.what().starts_with(&format!("ticket running {states}"));
         if is_due { Act::Kill } else { Act::Pass }
     })
 }
@@ -97,10 +97,10 @@ async fn a_live_owner_is_running_whatever_the_clocks_say() {
         let follower = swarm.at("node-2");
         let cluster = &follower.given.cluster;
         let (mut world, now) = (cluster.world().await.unwrap(), cluster.docker.clock().now());
-        let mut slots = cluster.journal.slots().await.unwrap();
-        slots[0].written = Some(Time(now.0 - 3_600_000));
-        world.apply(Observation::Slots(Vec::new()), now);
-        world.apply(Observation::Slots(slots), now);
+        let mut tickets = cluster.journal.tickets().await.unwrap();
+        tickets[0].written = Some(Time(now.0 - 3_600_000));
+        world.apply(Observation::Tickets(Vec::new()), now);
+        world.apply(Observation::Tickets(tickets), now);
         cluster.check_owners(&mut world).await;
         assert_eq!(world.unfinished().next().unwrap().outcome(), "running");
     });

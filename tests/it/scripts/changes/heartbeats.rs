@@ -13,13 +13,13 @@ async fn resume(operator: &Operator) -> Said {
     operator.run(&["resume", history["changes"][0]["id"].as_str().unwrap(), "--continue", "--settle", "0"]).await
 }
 
-/// Lets the owner die with a write of its slot on the way, which arrives while the next operator waits for a sign of life.
+/// Lets the owner die with a write of its ticket on the way, which arrives while the next operator waits for a sign of life.
 async fn resume_across_late_write(is_late: fn(&Call) -> bool) -> Said {
     let swarm = Swarm::start();
     let late = Arc::new(Mutex::new(None));
     let kept = Arc::clone(&late);
     let owner = swarm.behind("node-1", move |call, when| {
-        if when == When::Before && call.what().starts_with("slot") && is_late(call) {
+        if when == When::Before && call.what().starts_with("ticket") && is_late(call) {
             *kept.lock().unwrap() = Some(call.clone());
             return Act::Kill;
         }
@@ -58,8 +58,8 @@ async fn one_late_heartbeat_is_no_sign_of_life() {
 
 #[tokio::test(start_paused = true)]
 async fn a_takeover_goes_on_from_the_write_that_came_late() {
-    resume_across_late_write(|call| call.what().starts_with("slot running d")).await.exit(0);
-    let said = resume_across_late_write(|call| call.what().starts_with("slot done")).await.exit(3);
+    resume_across_late_write(|call| call.what().starts_with("ticket running d")).await.exit(0);
+    let said = resume_across_late_write(|call| call.what().starts_with("ticket done")).await.exit(3);
     assert!(said.err.contains("the change has ended: done"), "{said:?}");
 }
 

@@ -57,7 +57,7 @@ async fn killed(nth: usize, at: When, writes: &[String]) {
         assert!(words.is_empty() && swarm.specs(&SERVICES).await == before, "{context}: {words:?}");
         apply(&second).await.exit(0);
         assert_eq!(landed(&[&first, &second]), [1, 1], "{context}");
-    } else if known >= place("slot done") {
+    } else if known >= place("ticket done") {
         assert_eq!((words, landed(&[&first])), (vec!["done"], vec![1, 1]), "{context}");
     } else {
         assert_eq!(words, ["running"], "{context}");
@@ -111,7 +111,7 @@ async fn cut_once_at_every_write() {
 /// Applies the change, and kills the program when the first service is done and the second is next. Returns the change's id.
 async fn killed_half_way(swarm: &Swarm) -> String {
     let first = swarm.behind("node-1", |call, when| {
-        if call.what().starts_with("slot running dp") && when == When::Before { Act::Kill } else { Act::Pass }
+        if call.what().starts_with("ticket running dp") && when == When::Before { Act::Kill } else { Act::Pass }
     });
     assert_eq!(apply(&first).await.code, None);
     changes(&swarm.at("node-2")).await[0].0.clone()

@@ -45,13 +45,13 @@ async fn a_reaction_that_a_takeover_chose_outlasts_that_owner_too() {
     let swarm = Swarm::start();
     let change = begin(&swarm, "bad", &[]).await;
     let killed = swarm
-        .behind("node-2", |call, _| if call.what().starts_with("slot running dp") { Act::Kill } else { Act::Pass });
+        .behind("node-2", |call, _| if call.what().starts_with("ticket running dp") { Act::Kill } else { Act::Pass });
     assert_eq!(killed.run(&["resume", &change, "--continue", "--on-failure=stop"]).await.code, None);
     let third = swarm.at("node-1");
-    assert_eq!(third.given.cluster.journal.slots().await.unwrap()[0].v, 4, "an older program must not resume it");
+    assert_eq!(third.given.cluster.journal.tickets().await.unwrap()[0].v, 4, "an older program must not resume it");
     third.run(&["resume", &change, "--continue"]).await.exit(5);
     assert!(swarm.spec("shop_a").await.contains("app:2"));
-    assert_eq!(third.given.cluster.journal.slots().await.unwrap()[0].v, 1);
+    assert_eq!(third.given.cluster.journal.tickets().await.unwrap()[0].v, 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -370,13 +370,13 @@ async fn each_order_to_continue_takes_one_member_however_long_the_reason_is() {
         let journal = &operator.given.cluster.journal;
         let done = updated(&operator).len();
         for members in done + 1..=3 {
-            let mut slot = journal.slots().await.unwrap().remove(0);
-            says(&operator.run(&["resume", &slot.change]).await.exit(3), "may stop");
+            let mut ticket = journal.tickets().await.unwrap().remove(0);
+            says(&operator.run(&["resume", &ticket.change]).await.exit(3), "may stop");
             if is_of_earlier_release {
-                slot.labels.extra.remove("pinnace.question").unwrap();
-                journal.swap(&slot, &slot.labels).await.unwrap();
+                ticket.labels.extra.remove("pinnace.question").unwrap();
+                journal.swap(&ticket, &ticket.labels).await.unwrap();
             }
-            operator.run(&["resume", &slot.change, "--continue"]).await.exit(if members == 3 { 0 } else { 5 });
+            operator.run(&["resume", &ticket.change, "--continue"]).await.exit(if members == 3 { 0 } else { 5 });
             assert_eq!(updated(&operator).len(), members);
         }
         assert!(done < 3 && tags(&swarm) == ["2"; 3]);

@@ -58,8 +58,8 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
         operator.run(&["apply", "whole", "--pins", file.to_str().unwrap(), "--ack"]).await.exit(0);
     }
     let group = GroupKey::parse("service/whole").unwrap().hash();
-    let slots = swarm.configs(&format!("pinnace.s.{group}.")).await;
-    let numbers: BTreeSet<u64> = slots.iter().map(|name| name.rsplit_once('.').unwrap().1.parse().unwrap()).collect();
+    let tickets = swarm.configs(&format!("pinnace.s.{group}.")).await;
+    let numbers: BTreeSet<u64> = tickets.iter().map(|name| name.rsplit_once('.').unwrap().1.parse().unwrap()).collect();
     let wanted: BTreeSet<u64> = [1].into_iter().chain(5..=53).collect();
     assert_eq!(numbers, wanted, "fifty, and the first among them: it is the last good run of its service");
     let records = swarm.configs("pinnace.r.").await;
@@ -73,7 +73,7 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
     let here: Vec<u64> =
         history["local_only"].as_array().unwrap().iter().map(|it| it["seq"].as_u64().unwrap()).collect();
     assert_eq!(here, [4, 3, 2], "this machine still knows what was pruned");
-    // Three slots with their records, and all logs of the group but three.
+    // Three tickets with their records, and all logs of the group but three.
     let deleted: Vec<String> =
         operator.calls().into_iter().filter(|it| it.method == "DELETE").map(|it| it.path).collect();
     assert_eq!(deleted.len(), 3 * 2 + 50);
@@ -100,7 +100,7 @@ async fn pruning_that_fails_fails_nothing() {
         );
     apply(&cut, 50).await;
     assert_eq!(swarm.configs("pinnace.s.").await.len(), 51);
-    // A missing slot counts as removed; its record is removed the next time.
+    // A missing ticket counts as removed; its record is removed the next time.
     let lost =
         swarm.behind(
             "node-1",
@@ -214,7 +214,7 @@ async fn writes_that_hang_are_told_and_waited_for() {
     let swarm = Swarm::start();
     let (sim, hung) = (swarm.clone(), std::sync::atomic::AtomicBool::new(false));
     let operator = swarm.behind("node-1", move |call, when| {
-        if call.what().starts_with("slot running p") && when == When::Before && !hung.swap(true, Ordering::SeqCst) {
+        if call.what().starts_with("ticket running p") && when == When::Before && !hung.swap(true, Ordering::SeqCst) {
             sim.fault(Fault::WritesHang { seconds: 20.0, applied_after: None, count: Some(2) });
         }
         Act::Pass

@@ -32,7 +32,7 @@ pub(crate) fn store(swarm: &Swarm, name: &str, labels: &Value, data: &str) {
     swarm.sim.with(|world| world.create_config(ConfigOrSecret::Configs, &config)).unwrap();
 }
 
-/// The labels of a slot that pinnace could have written.
+/// The labels of a ticket that pinnace could have written.
 fn labels(group: &GroupKey, change: &str, edits: &[(&str, &str)]) -> Value {
     let mut labels = json!({
         "pinnace.v": "1", "pinnace.group": group.hash(), "pinnace.text": group.to_string(), "pinnace.change": change,
@@ -45,7 +45,7 @@ fn labels(group: &GroupKey, change: &str, edits: &[(&str, &str)]) -> Value {
 }
 
 fn forged(group: &GroupKey, first: &str) -> Vec<Forged> {
-    let slot = |number: &str| format!("pinnace.s.{}.{number}", group.hash());
+    let ticket = |number: &str| format!("pinnace.s.{}.{number}", group.hash());
     let data = |change: &str| json!({ "v": 1, "change": change }).to_string();
     let entry = |name: String, labels: Value, data: String, next: Next, repair: &'static str| Forged {
         name,
@@ -56,20 +56,20 @@ fn forged(group: &GroupKey, first: &str) -> Vec<Forged> {
     };
     let blocked = Next::Refused("has the next number of the group");
     vec![
-        entry(slot("2"), json!({}), "x".into(), blocked, "remove"),
-        entry(slot("2"), labels(group, "x", &[("pinnace.group", "0")]), data("x"), blocked, "remove"),
-        entry(slot("02"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
-        entry(slot("18446744073709551615"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
-        // A second slot of the same change.
+        entry(ticket("2"), json!({}), "x".into(), blocked, "remove"),
+        entry(ticket("2"), labels(group, "x", &[("pinnace.group", "0")]), data("x"), blocked, "remove"),
+        entry(ticket("02"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
+        entry(ticket("18446744073709551615"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
+        // A second ticket of the same change.
         entry(
-            slot("2"),
+            ticket("2"),
             labels(group, first, &[]),
             data(first),
             Next::Refused("pins in force are not known"),
             "remove",
         ),
         entry(
-            slot("2"),
+            ticket("2"),
             labels(group, "x", &[("pinnace.v", "99"), ("pinnace.state", "running")]),
             data("x"),
             Next::Refused("is not finished"),
@@ -195,8 +195,8 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     forged["plan"]["pins_after"] = json!(format!("[service.a]\nimage = \"{evil}\"\n"));
     store(&swarm, "pinnace.r.forged", &json!({ "pinnace.record": "1" }), &forged.to_string());
     let group = GroupKey::parse("stack/shop").unwrap();
-    let slot = format!("pinnace.s.{}.2", group.hash());
-    store(&swarm, &slot, &labels(&group, "forged", &[]), r#"{"v":1,"change":"forged"}"#);
+    let ticket = format!("pinnace.s.{}.2", group.hash());
+    store(&swarm, &ticket, &labels(&group, "forged", &[]), r#"{"v":1,"change":"forged"}"#);
     assert_ne!(change, "forged");
 
     for verb in [&["rollback", "shop_a"][..], &["rollback", "shop_a", "--to", "forged"], &["apply", "shop", "--drift"]]
@@ -215,7 +215,7 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     desk.wait("the warning", 20, |text| text.contains("! Only the journal says") && text.contains("by eve")).await;
 }
 
-fn store_slot(swarm: &Swarm, group: &str, edits: &[(&str, &str)]) -> String {
+fn store_ticket(swarm: &Swarm, group: &str, edits: &[(&str, &str)]) -> String {
     let group = GroupKey::parse(group).unwrap();
     let name = format!("pinnace.s.{}.1", group.hash());
     store(swarm, &name, &labels(&group, &group.name, edits), &json!({ "v": 1, "change": group.name }).to_string());
@@ -232,9 +232,9 @@ async fn the_entries_of_a_vanished_group_go_only_with_consent() {
     swarm.sim.with(|world| world.remove_service("whole")).unwrap();
     operator.run(&["journal", "check"]).await.exit(0);
 
-    store_slot(&swarm, "stack/killed", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
-    kept.push(store_slot(&swarm, "swarm/nodes", &[]));
-    kept.push(store_slot(&swarm, "stack/newer", &[("pinnace.v", "99")]));
+    store_ticket(&swarm, "stack/killed", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
+    kept.push(store_ticket(&swarm, "swarm/nodes", &[]));
+    kept.push(store_ticket(&swarm, "stack/newer", &[("pinnace.v", "99")]));
     kept.sort();
     let status = operator.run(&["status"]).await;
     assert!(!status.err.contains("a change of"), "{status:?}");
@@ -250,15 +250,15 @@ async fn the_entries_of_a_vanished_group_go_only_with_consent() {
 #[tokio::test(start_paused = true)]
 async fn a_vanished_group_stays_while_its_owner_lives() {
     let swarm = Swarm::start();
-    let name = store_slot(&swarm, "stack/gone", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
+    let name = store_ticket(&swarm, "stack/gone", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
     let (owner, operator) = (swarm.at("node-1"), swarm.at("node-2"));
     let (repaired, ()) = tokio::join!(operator.run(&["journal", "repair", "--yes"]), async {
         let journal = &owner.given.cluster.journal;
         for _ in 0..4 {
             tokio::time::sleep(Duration::from_secs(3)).await;
-            let mut slot = journal.slots().await.unwrap().remove(0);
-            slot.labels.beat += 1;
-            journal.swap(&slot, &slot.labels).await.unwrap();
+            let mut ticket = journal.tickets().await.unwrap().remove(0);
+            ticket.labels.beat += 1;
+            journal.swap(&ticket, &ticket.labels).await.unwrap();
         }
     });
     repaired.exit(0);

@@ -1,4 +1,4 @@
-//! A monitor of the simulated swarm: it records which program changes specs and slots, and reports forbidden changes.
+//! A monitor of the simulated swarm: it records which program changes specs and tickets, and reports forbidden changes.
 //!
 //! It checks the swarm right before and after each write, so that each change has one cause. It shares
 //! no code with the journal under test.
@@ -10,7 +10,7 @@ use serde_json::Value;
 use swarm_sim::{Config, ConfigOrSecret, RolloutPhase, Service, World};
 
 use super::specs::{Landing, Track, brief, node_spec, splice, with_own_policy};
-use super::step::{Labels, Step, is_terminal, label, labels_of, of_slot};
+use super::step::{Labels, Step, is_terminal, label, labels_of, of_ticket};
 use super::swarm_checks::SwarmState;
 
 /// The cause of a change.
@@ -29,8 +29,8 @@ const STACK: &str = "stack/shop";
 /// The group of all changes of nodes.
 const NODES: &str = "swarm/nodes";
 
-/// The last observed state of a slot.
-struct ChangeSlot {
+/// The last observed state of a ticket.
+struct ChangeTicket {
     group: String,
     seq: u64,
     change: String,
@@ -44,7 +44,7 @@ struct ChangeSlot {
 pub(super) struct Judge {
     /// Services and nodes by name.
     objects: BTreeMap<String, Track>,
-    slots: BTreeMap<String, ChangeSlot>,
+    tickets: BTreeMap<String, ChangeTicket>,
     records: BTreeMap<String, Value>,
     owners: BTreeMap<usize, BTreeSet<String>>,
     landings: Vec<Landing>,
@@ -63,23 +63,24 @@ impl Judge {
         self.wrong.push(text);
     }
 
-    /// Returns the open slot of a group.
-    fn open(&self, group: &str) -> Option<&ChangeSlot> {
-        self.slots.values().find(|slot| slot.group == group && !is_terminal(&slot.labels))
+    /// Returns the open ticket of a group.
+    fn open(&self, group: &str) -> Option<&ChangeTicket> {
+        self.tickets.values().find(|ticket| ticket.group == group && !is_terminal(&ticket.labels))
     }
 
     /// Returns the id of an open change, of the services first.
     pub(super) fn unfinished(&self) -> Option<String> {
-        self.open(STACK).or_else(|| self.open(NODES)).map(|slot| slot.change.clone())
+        self.open(STACK).or_else(|| self.open(NODES)).map(|ticket| ticket.change.clone())
     }
 
-    /// Returns every slot's state and unit letters, ordered by number.
+    /// Returns every ticket's state and unit letters, ordered by number.
     pub(super) fn outcomes(&self) -> Vec<(String, String)> {
-        let mut slots: Vec<&ChangeSlot> = self.slots.values().collect();
-        slots.sort_by_key(|slot| slot.seq);
-        let told =
-            |slot: &ChangeSlot| (label(&slot.labels, "state").to_owned(), label(&slot.labels, "units").to_owned());
-        slots.into_iter().map(told).collect()
+        let mut tickets: Vec<&ChangeTicket> = self.tickets.values().collect();
+        tickets.sort_by_key(|ticket| ticket.seq);
+        let told = |ticket: &ChangeTicket| {
+            (label(&ticket.labels, "state").to_owned(), label(&ticket.labels, "units").to_owned())
+        };
+        tickets.into_iter().map(told).collect()
     }
 
     /// Returns the numbers of accepted updates, forward and back.
@@ -88,17 +89,17 @@ impl Judge {
         (self.landings.len() - back, back)
     }
 
-    /// Returns the update that the open slot of a group announces: change, unit, version index, and true for a rollback.
+    /// Returns the update that the open ticket of a group announces: change, unit, version index, and true for a rollback.
     fn announced(&self, group: &str) -> Option<(&str, usize, u64, bool)> {
-        let slot = self.open(group)?;
-        let mut parts = label(&slot.labels, "post").split(':');
+        let ticket = self.open(group)?;
+        let mut parts = label(&ticket.labels, "post").split(':');
         let (unit, index) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-        Some((&slot.change, unit, index, parts.next()? == "back"))
+        Some((&ticket.change, unit, index, parts.next()? == "back"))
     }
 
-    /// Returns a spec of an object without the temporary update policy that its open slot names.
+    /// Returns a spec of an object without the temporary update policy that its open ticket names.
     fn own_spec(&self, track: &Track, spec: &Value) -> Value {
-        let policies = self.open(track.group).map_or("", |slot| label(&slot.labels, "policies"));
+        let policies = self.open(track.group).map_or("", |ticket| label(&ticket.labels, "policies"));
         with_own_policy(spec, &track.id, policies)
     }
 
@@ -120,8 +121,8 @@ impl Judge {
             ["configs", "create"] if name.starts_with("pinnace.s.") => Step::Claim,
             ["configs", "create"] if name.starts_with("pinnace.l.") => Step::Log,
             ["configs", _, "update"] => {
-                let old = self.slots.get(name).map(|slot| &slot.labels);
-                old.map_or(Step::Other, |old| of_slot(old, &labels_of(body)))
+                let old = self.tickets.get(name).map(|ticket| &ticket.labels);
+                old.map_or(Step::Other, |old| of_ticket(old, &labels_of(body)))
             }
             // An update without a body only asks whether updates pass: the engine refuses it.
             ["services" | "nodes", _, "update"] if body.is_null() => Step::Other,
@@ -138,7 +139,7 @@ impl Judge {
         let Some((name, track)) = self.objects.iter().find(|(_, track)| track.id == id) else { return Step::Other };
         let (name, is_fence, group) = (name.clone(), track.spec == *body, track.group);
         let restores_policy = self.restores_policy(track, body);
-        let held = self.open(group).map(|slot| label(&slot.labels, "owner").to_owned());
+        let held = self.open(group).map(|ticket| label(&ticket.labels, "owner").to_owned());
         let names = self.owners.get(&line);
         let ours = held.as_ref().is_some_and(|held| names.is_some_and(|names| names.contains(held)));
         if !ours && self.impatient && names.is_some() {
@@ -155,12 +156,12 @@ impl Judge {
             return Step::BackPost;
         }
         let Some((change, unit, index, back)) = self.announced(group) else {
-            self.fault(format!("line {line} posts to {name} at {version}; no slot says so"));
+            self.fault(format!("line {line} posts to {name} at {version}; no ticket says so"));
             return Step::Post;
         };
         if index != version || self.unit(change, unit).is_none_or(|unit| unit["service_id"] != id) {
-            let slot = format!("{unit}:{index}:{}", if back { "back" } else { "to" });
-            self.fault(format!("line {line} posts to {name} at {version}; its slot says {slot}"));
+            let ticket = format!("{unit}:{index}:{}", if back { "back" } else { "to" });
+            self.fault(format!("line {line} posts to {name} at {version}; its ticket says {ticket}"));
         }
         if back { Step::BackPost } else { Step::Post }
     }
@@ -184,7 +185,7 @@ impl Judge {
             for config in configs {
                 match prefix {
                     "pinnace.r." => self.record(config),
-                    _ => self.slot(config, cause),
+                    _ => self.ticket(config, cause),
                 }
             }
         }
@@ -259,7 +260,7 @@ impl Judge {
         let (index, last, id) = (track.index, track.last.clone(), track.id.clone());
         let found = self.announced(track.group).map(|(change, unit, at, back)| (change.to_owned(), unit, at, back));
         let Some((change, unit, at, back)) = found else {
-            self.fault(format!("an update of {name} by line {line} landed, and no open slot announces one"));
+            self.fault(format!("an update of {name} by line {line} landed, and no open ticket announces one"));
             return None;
         };
         let shown = self.unit(&change, unit).cloned().unwrap_or_default();
@@ -291,16 +292,16 @@ impl Judge {
         }
     }
 
-    fn slot(&mut self, config: &Config, cause: Cause) {
+    fn ticket(&mut self, config: &Config, cause: Cause) {
         let name = &config.name;
         let line = if let Cause::Line(line) = cause { Some(line) } else { None };
         let owner = label(&config.labels, "owner").to_owned();
-        let Some(known) = self.slots.get(name) else { return self.claimed(config, line, owner) };
+        let Some(known) = self.tickets.get(name) else { return self.claimed(config, line, owner) };
         if known.index == config.index {
             return;
         }
         let told = ["owner", "state", "units", "post"].map(|key| label(&config.labels, key));
-        let step = of_slot(&known.labels, &config.labels);
+        let step = of_ticket(&known.labels, &config.labels);
         if step != Step::Beat {
             self.story.push(format!("{cause:?}: {step:?} {}", told.join(" ")));
         }
@@ -319,9 +320,9 @@ impl Judge {
         {
             self.owners.entry(line).or_default().insert(owner.clone());
         }
-        if let Some(slot) = self.slots.get_mut(name) {
-            slot.owners.insert(owner);
-            (slot.index, slot.labels) = (config.index, config.labels.clone());
+        if let Some(ticket) = self.tickets.get_mut(name) {
+            ticket.owners.insert(owner);
+            (ticket.index, ticket.labels) = (config.index, config.labels.clone());
         }
     }
 
@@ -337,12 +338,12 @@ impl Judge {
             let text = format!("{change} is claimed while {} is open", open.change);
             self.fault(text);
         }
-        let others = self.slots.values().filter(|slot| slot.group == group);
-        if others.map(|slot| slot.seq).max().unwrap_or(0) + 1 != seq {
-            self.fault(format!("{change} has number {seq}, after {} others", self.slots.len()));
+        let others = self.tickets.values().filter(|ticket| ticket.group == group);
+        if others.map(|ticket| ticket.seq).max().unwrap_or(0) + 1 != seq {
+            self.fault(format!("{change} has number {seq}, after {} others", self.tickets.len()));
         }
         self.owners.entry(line.unwrap_or(usize::MAX)).or_default().insert(owner.clone());
-        let slot = ChangeSlot {
+        let ticket = ChangeTicket {
             group,
             seq,
             change,
@@ -350,20 +351,20 @@ impl Judge {
             labels: config.labels.clone(),
             owners: [owner].into(),
         };
-        self.slots.insert(config.name.clone(), slot);
+        self.tickets.insert(config.name.clone(), ticket);
     }
 
     /// Checks the final state: the unit letters must match the accepted updates, and each service has its own update policy.
     pub(super) fn ended(&mut self) {
         let paced = self.objects.iter().filter(|(_, track)| track.spec["UpdateConfig"] != track.policy);
         let mut wrong: Vec<String> = paced.map(|(name, _)| format!("{name} keeps a temporary update policy")).collect();
-        for slot in self.slots.values() {
-            let (state, letters) = (label(&slot.labels, "state"), label(&slot.labels, "units"));
-            if !is_terminal(&slot.labels) {
-                wrong.push(format!("{} stays {state}", slot.change));
+        for ticket in self.tickets.values() {
+            let (state, letters) = (label(&ticket.labels, "state"), label(&ticket.labels, "units"));
+            if !is_terminal(&ticket.labels) {
+                wrong.push(format!("{} stays {state}", ticket.change));
             }
             for (unit, letter) in letters.chars().enumerate() {
-                let mine = |landing: &&Landing| landing.change == slot.change && landing.unit == unit;
+                let mine = |landing: &&Landing| landing.change == ticket.change && landing.unit == unit;
                 let last = self.landings.iter().rfind(mine).map(|landing| landing.back);
                 let stays =
                     self.objects.values().filter_map(|track| track.last.as_ref()).any(|at| mine(&at) && !at.back);
@@ -375,13 +376,13 @@ impl Judge {
                     _ => true,
                 };
                 if !agrees {
-                    wrong.push(format!("{} says {letters} ({state}); unit {unit}: {last:?}", slot.change));
+                    wrong.push(format!("{} says {letters} ({state}); unit {unit}: {last:?}", ticket.change));
                 }
                 if stays && ["failed", "undone", "void"].contains(&state) {
-                    wrong.push(format!("{} is {state}, and unit {unit} stands on the new text", slot.change));
+                    wrong.push(format!("{} is {state}, and unit {unit} stands on the new text", ticket.change));
                 }
-                if state == "done" && !stays && letter != 'd' && self.is_active(&slot.change, unit) {
-                    wrong.push(format!("{} is done with {letters}", slot.change));
+                if state == "done" && !stays && letter != 'd' && self.is_active(&ticket.change, unit) {
+                    wrong.push(format!("{} is done with {letters}", ticket.change));
                 }
             }
         }

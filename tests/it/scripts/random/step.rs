@@ -11,12 +11,12 @@ pub(super) enum Step {
     Plan,
     Record,
     Claim,
-    /// The slot announces an update.
+    /// The ticket announces an update.
     Announce,
     Post,
     /// A read while tasks are replaced.
     Watch,
-    /// The slot records the result of a unit.
+    /// The ticket records the result of a unit.
     Mark,
     BackAnnounce,
     BackPost,
@@ -25,7 +25,7 @@ pub(super) enum Step {
     Fence,
     Detach,
     Void,
-    /// The slot gets its terminal state.
+    /// The ticket gets its terminal state.
     End,
     Log,
     Beat,
@@ -62,7 +62,7 @@ impl Step {
     }
 }
 
-/// Labels of a slot.
+/// Labels of a ticket.
 pub(super) type Labels = BTreeMap<String, String>;
 
 pub(super) fn label<'a>(labels: &'a Labels, key: &str) -> &'a str {
@@ -79,8 +79,8 @@ pub(super) fn labels_of(spec: &Value) -> Labels {
     pairs.map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned())).collect()
 }
 
-/// Returns the step of a slot write.
-pub(super) fn of_slot(old: &Labels, new: &Labels) -> Step {
+/// Returns the step of a ticket write.
+pub(super) fn of_ticket(old: &Labels, new: &Labels) -> Step {
     let same = |key: &str| label(old, key) == label(new, key);
     let moved = label(old, "units").chars().zip(label(new, "units").chars()).find(|(old, new)| old != new);
     match (label(new, "state"), moved) {

@@ -92,8 +92,8 @@ async fn verbs_admit_by_the_table() {
         let file = |name: &str| operator.home().join(name).display().to_string();
         let (settings, saved) = (file("config.toml"), file("plan.json"));
         std::fs::write(&settings, format!("settle_seconds = 0\n{config}")).unwrap();
-        let slots = operator.given.cluster.journal.slots().await.unwrap();
-        let change = slots.last().map_or("", |slot| &slot.change);
+        let tickets = operator.given.cluster.journal.tickets().await.unwrap();
+        let change = tickets.last().map_or("", |ticket| &ticket.change);
         let mut args = match attempt {
             Attempt::Redeploy => vec!["redeploy", "shop_a"],
             Attempt::StopDatabase => vec!["scale", "postgres-n1-a=0"],

@@ -378,7 +378,7 @@ mod tests {
         fn diagnose(&self, engine: &str) -> PlacementDiagnosis {
             let mut world = World::default();
             world.apply(Observation::Nodes(vec![self.node.clone()]), sample::NOW);
-            world.apply(Observation::Slots(Vec::new()), sample::NOW);
+            world.apply(Observation::Tickets(Vec::new()), sample::NOW);
             world.apply(Observation::Services(vec![self.web.clone(), self.other.clone()]), sample::NOW);
             for service in [&self.web, &self.other] {
                 let mine = self.tasks.iter().filter(|task| task.service == service.id).cloned();

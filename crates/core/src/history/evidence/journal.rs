@@ -29,7 +29,7 @@ impl Clues<'_> {
             if let Some(step) = step.service().filter(|step| *step.id == service.id && same(image, &step.from.image)) {
                 self.found.extend(step.fared.ran.then(|| Clue::seen(None)));
                 self.found.extend(
-                    step.fared.failed.then_some(Clue::failed_change(entry.slot.labels.at.or(entry.slot.created))),
+                    step.fared.failed.then_some(Clue::failed_change(entry.ticket.labels.at.or(entry.ticket.created))),
                 );
             }
         }
@@ -42,7 +42,7 @@ impl Clues<'_> {
         let excuse = changes.find(|change| {
             same(self.image, &change.image.from.image) && change.plan.finds(Code::OtherCause, &service.name)
         });
-        excuse?.entry.slot.written
+        excuse?.entry.ticket.written
     }
 
     /// Returns from when the image ran with an edit that a failed change was warned of. That change made the engine forget the edit.
@@ -54,7 +54,7 @@ impl Clues<'_> {
         let mut changes = self.past.history().image_steps_of(&service.id);
         let change = changes.find(|change| same(self.image, &change.image.to.image))?;
         let was_warned = change.state != StepState::Done && change.plan.finds(Code::OtherEdit, &service.name);
-        change.entry.slot.created.filter(|_| was_warned)
+        change.entry.ticket.created.filter(|_| was_warned)
     }
 
     pub(super) fn add_journal_of_revision(&mut self, revision: &Revision) {
@@ -71,14 +71,14 @@ impl Clues<'_> {
                 .filter(|rewrite| is_it(&step.from.image, &rewrite.from))
                 .and_then(|rewrite| rewrite.origin_worked)
             {
-                Some(true) => return self.found.push(Clue::seen(entry.slot.created)),
-                Some(false) => return self.found.push(Clue::failed_change(entry.slot.created)),
+                Some(true) => return self.found.push(Clue::seen(entry.ticket.created)),
+                Some(false) => return self.found.push(Clue::failed_change(entry.ticket.created)),
                 None => {}
             }
             let brought_it = match step.restore() {
                 _ if step.rewrite.is_some() => rewrite.is_some_and(|rewrite| is_it(&step.to.image, &rewrite.to)),
                 Some(restore) if restore.origin_failed && revision.is(&step.from.image, &restore.from.copy) => {
-                    return self.found.push(Clue::failed_change(entry.slot.created));
+                    return self.found.push(Clue::failed_change(entry.ticket.created));
                 }
                 Some(restore) => revision.is(&step.to.image, &restore.to.copy),
                 // A change knows a spec by the hash of all of it, which only the previous spec can be compared with.
@@ -89,7 +89,7 @@ impl Clues<'_> {
                 }
             };
             if brought_it && state == StepState::Done && was_watched(entry) {
-                return self.found.push(Clue::seen(entry.slot.created));
+                return self.found.push(Clue::seen(entry.ticket.created));
             }
         }
     }
@@ -97,7 +97,7 @@ impl Clues<'_> {
 
 /// A step is also done if an operator ended its watch, and proves nothing then.
 fn was_watched(entry: &ChangeEntry) -> bool {
-    entry.slot.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.label())
+    entry.ticket.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.label())
 }
 
 /// Returns the proof of a deploy that created the service with this image, and saw it work.
@@ -109,9 +109,9 @@ fn created_with(past: &Past<'_>, text: &str) -> Option<Clue> {
     let has_image = matches!(step.object(), Some(ObjectStep::CreateService { image, .. }) if same(text, image));
     let has_run = step.effect.starts > 0 && step.expects.workload != Workload::Periodic;
     // Another tool may have removed it, and made another of that name.
-    let is_same_service = service.created <= entry.slot.written;
+    let is_same_service = service.created <= entry.ticket.written;
     let is_proof = has_image && has_run && is_same_service && state == StepState::Done && was_watched(entry);
-    is_proof.then(|| Clue::seen(entry.slot.created))
+    is_proof.then(|| Clue::seen(entry.ticket.created))
 }
 
 /// Returns what the newest change to an image shows about it, among those that show anything.
@@ -140,7 +140,7 @@ fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<
 /// Returns whether a change failed at this step, which changed nothing but the image.
 fn failed_by_image(change: &ServiceChange<'_>) -> bool {
     let ServiceChange { entry, plan, at, step, state, .. } = *change;
-    if !matches!(state, StepState::Failed | StepState::RolledBack) || entry.slot.labels.is_refused(at) {
+    if !matches!(state, StepState::Failed | StepState::RolledBack) || entry.ticket.labels.is_refused(at) {
         return false;
     }
     // The last step that was touched is the one that failed: those before it may have gone back only because of it.
@@ -155,7 +155,7 @@ fn failed_by_image(change: &ServiceChange<'_>) -> bool {
         StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
         state => matches!(state, StepState::Untouched | StepState::RolledBack),
     };
-    match entry.slot.labels.state {
+    match entry.ticket.labels.state {
         ChangeState::Partial => plan.steps.iter().enumerate().all(is_kept),
         state => state == ChangeState::Failed,
     }

@@ -284,7 +284,7 @@ mod tests {
 
     fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: StepState) {
         use crate::change::ChangeRecord;
-        use crate::journal::{ChangeSlot, SlotContent};
+        use crate::journal::{ChangeTicket, TicketContent};
         use crate::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, TaskImpact};
         let group = GroupKey::of(service);
         let over = if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed };
@@ -295,23 +295,23 @@ mod tests {
         let plan =
             Plan { parent: seq - 1, steps: vec![unit], ..Plan::empty(group.clone(), PlanKind::Pin, sample::NOW) };
         let change = format!("change-{seq}");
-        let slot = ChangeSlot {
+        let ticket = ChangeTicket {
             config: change.clone(),
             index: 1,
             seq,
             v: 1,
             change: change.clone().into(),
             group_hash: group.hash(),
-            labels: SlotContent {
+            labels: TicketContent {
                 group: group.to_string(),
                 beat: 1,
                 state: over,
                 units: vec![state],
-                ..SlotContent::default()
+                ..TicketContent::default()
             },
-            ..ChangeSlot::default()
+            ..ChangeTicket::default()
         };
-        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
         let record = ChangeRecord { v: 1, change: change.clone().into(), plan, extra: serde_json::Map::new() };
         world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
     }
@@ -405,7 +405,7 @@ mod tests {
         changed(&mut world, &service, 1, "r/web:x", StepState::Done);
         assert_eq!(evidence(&world, &service, "r/web:x").verdict, RunVerdict::Ran);
         let entry = world.history(&group).newest().unwrap();
-        let (change, mut record) = (entry.slot.change.clone(), entry.record.clone().unwrap());
+        let (change, mut record) = (entry.ticket.change.clone(), entry.record.clone().unwrap());
         record.plan.steps[0].effect = crate::plan::TaskImpact::default();
         world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
         assert_eq!(evidence(&world, &service, "r/web:x").verdict, RunVerdict::NotKnown);
@@ -421,14 +421,14 @@ mod tests {
             let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Rejected, 1)]);
             changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
             let entry = world.history(&group).newest().unwrap();
-            let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
+            let (mut ticket, mut record) = (entry.ticket.clone(), entry.record.clone().unwrap());
             let mut other = record.plan.steps[0].clone();
             other.image_mut().unwrap().service = "other".into();
             record.plan.steps.push(other);
-            slot.labels.units.push(next);
-            (slot.index, slot.labels.beat) = (2, 2);
-            let change = slot.change.clone();
-            world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+            ticket.labels.units.push(next);
+            (ticket.index, ticket.labels.beat) = (2, 2);
+            let change = ticket.change.clone();
+            world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
             world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
             assert_eq!(evidence(&world, &service, "r/web:x").verdict, verdict, "{next:?}");
         }
@@ -441,16 +441,16 @@ mod tests {
             let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Running, 1)]);
             changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
             let entry = world.history(&GroupKey::of(&service)).newest().unwrap();
-            let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
+            let (mut ticket, mut record) = (entry.ticket.clone(), entry.record.clone().unwrap());
             let mut other = record.plan.steps[0].clone();
             let image = other.image_mut().unwrap();
             (image.service, image.fared.failed) = ("other".into(), is_repaired);
             record.plan.steps.insert(0, other);
-            slot.labels.units.insert(0, StepState::Done);
-            slot.labels.state = ChangeState::Partial;
-            (slot.index, slot.labels.beat) = (2, 2);
-            let change = slot.change.clone();
-            world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+            ticket.labels.units.insert(0, StepState::Done);
+            ticket.labels.state = ChangeState::Partial;
+            (ticket.index, ticket.labels.beat) = (2, 2);
+            let change = ticket.change.clone();
+            world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
             world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
             let found = evidence(&world, &service, "r/web:x");
             assert_eq!(found.verdict, verdict, "{is_repaired}");

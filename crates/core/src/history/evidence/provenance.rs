@@ -56,7 +56,7 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
     let seen = || history.sightings_of(&service.id).find(|seen| is_named(text, &seen.editable_fields.image));
     let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
     match (named, seen()) {
-        (Some(entry), _) => Some(format!("change {} by {}", entry.slot.name(), by(&entry.slot.labels.by))),
+        (Some(entry), _) => Some(format!("change {} by {}", entry.ticket.name(), by(&entry.ticket.labels.by))),
         (None, Some(seen)) => Some(format!("recorded by {}", by(&seen.by))),
         (None, None) => None,
     }

@@ -70,12 +70,12 @@ impl RolledBack {
                     }
                 }
                 StepState::RolledBack
-                    if from != to && !plan.goes_back() && !entry.slot.labels.is_refused(change.at) =>
+                    if from != to && !plan.goes_back() && !entry.ticket.labels.is_refused(change.at) =>
                 {
                     // Unasked, the steps before the one that failed went back only because of it.
                     let failed =
                         plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();
-                    if entry.slot.labels.state == ChangeState::RolledBackByUser {
+                    if entry.ticket.labels.state == ChangeState::RolledBackByUser {
                         words.entry(to).or_insert(Some(Reversal::Ordered));
                     } else if let Some(is_culprit) = entry.is_culprit(change.at) {
                         // After a bad variable, the next file rightly has the same image.

@@ -80,7 +80,7 @@ impl Source<'_> {
     /// Sorts those first that say most about the editable fields, and of each kind the newest.
     pub fn rank(&self) -> impl Ord {
         match self {
-            Self::Before(change) | Self::After(change) => (0, Reverse(change.entry.slot.seq), Reverse(None)),
+            Self::Before(change) | Self::After(change) => (0, Reverse(change.entry.ticket.seq), Reverse(None)),
             Self::Recorded(seen) => (1, Reverse(0), Reverse(seen.at)),
             Self::PreviousSpec => (2, Reverse(0), Reverse(None)),
             Self::Task(task) => (3, Reverse(0), Reverse(task.created)),

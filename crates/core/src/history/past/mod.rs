@@ -90,11 +90,11 @@ impl<'a> Past<'a> {
         let (fields, source) = match best {
             Some(Source::Before(change)) => (
                 fields_before(self.history(), service, change),
-                CandidateSource::Change(change.entry.slot.change.clone()),
+                CandidateSource::Change(change.entry.ticket.change.clone()),
             ),
             Some(Source::After(change)) => (
                 fields_after(self.history(), service, change),
-                CandidateSource::Change(change.entry.slot.change.clone()),
+                CandidateSource::Change(change.entry.ticket.change.clone()),
             ),
             Some(Source::Recorded(seen)) => (seen.editable_fields.clone(), CandidateSource::Seen(seen.by.clone())),
             Some(Source::PreviousSpec) if let Some(previous) = &service.previous => {

@@ -76,7 +76,7 @@ impl<'a> Signs<'a, '_> {
             let is_written = match change.state {
                 StepState::Untouched => false,
                 StepState::Updating => same(&change.image.to.image, self.service.image()),
-                _ => !change.entry.slot.labels.is_refused(change.at),
+                _ => !change.entry.ticket.labels.is_refused(change.at),
             };
             if !is_written || change.image.only_restarts() {
                 continue;
@@ -91,18 +91,18 @@ impl<'a> Signs<'a, '_> {
     }
 
     fn of_change(&self, change: ServiceChange<'a>) -> Entry<'a> {
-        let (slot, step) = (&change.entry.slot, change.image);
+        let (ticket, step) = (&change.entry.ticket, change.image);
         let mut entry = Entry::new(Deploy {
             image: &step.to.image,
             replaced: Some(&step.from.image),
-            at: slot.created.or(slot.labels.at).unwrap_or_default(),
+            at: ticket.created.or(ticket.labels.at).unwrap_or_default(),
             change: Some(change),
             rollback: change.is_rollback().then_some(RollbackBy::Pinnace),
             traces: vec![Trace::Journal],
             sources: vec![Source::After(change)],
             ..Deploy::default()
         });
-        entry.latest = slot.ended().unwrap_or(NEVER).after(WRITE_TOLERANCE);
+        entry.latest = ticket.ended().unwrap_or(NEVER).after(WRITE_TOLERANCE);
         entry.replaced_sources.push(Source::Before(change));
         if let Some([from, to]) = step.revisions() {
             entry.deploy.template = self.journaled_template(&step.to.image, to);
@@ -116,7 +116,7 @@ impl<'a> Signs<'a, '_> {
         let mut entry = self.of_change(change);
         entry.deploy.image = &change.image.from.image;
         entry.deploy.replaced = Some(&change.image.to.image);
-        entry.deploy.at = change.entry.slot.written.unwrap_or(entry.deploy.at);
+        entry.deploy.at = change.entry.ticket.written.unwrap_or(entry.deploy.at);
         entry.deploy.rollback = (!change.is_rollback()).then_some(RollbackBy::Pinnace);
         std::mem::swap(&mut entry.deploy.template, &mut entry.replaced_template);
         std::mem::swap(&mut entry.deploy.sources, &mut entry.replaced_sources);
@@ -228,7 +228,7 @@ impl<'a> Signs<'a, '_> {
     /// Returns whether the journal or the previous spec would show it if a rollout that began then had been a deploy.
     fn is_no_deploy(&self, began: Time) -> bool {
         let is_last_write = self.service.rollback().is_none() && Some(began.after(SLACK)) >= self.service.last_update();
-        is_last_write || self.world.history(self.group).newest_first().any(|entry| entry.slot.was_open_at(began))
+        is_last_write || self.world.history(self.group).newest_first().any(|entry| entry.ticket.was_open_at(began))
     }
 
     fn sightings(&self) -> Vec<Sighting<'a>> {

@@ -29,7 +29,7 @@ pub enum FactQuery {
     /// The task history of a service, by the service's id.
     Tasks(ServiceId),
     Record(ChangeId),
-    /// The slots of the journal: the state of all changes.
+    /// The tickets of the journal: the state of all changes.
     Journal,
     /// The external deploys that were recorded for a group.
     ExternalDeploys(GroupKey),

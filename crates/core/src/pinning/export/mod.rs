@@ -397,7 +397,7 @@ mod tests {
         services.push(sample::service("lone", "r.io/lone:1"));
         let mut world = World::default();
         world.apply(Observation::Services(services), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world
     }
 

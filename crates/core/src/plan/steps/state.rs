@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The state of a step; a slot stores one letter per step.
+/// The state of a step; a ticket stores one letter per step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum StepState {
     /// The initial state: the service was not touched.
@@ -50,7 +50,7 @@ impl StepState {
         matches!(self, Self::Untouched | Self::Updating | Self::RollingBack)
     }
 
-    /// Returns the letter that a slot stores.
+    /// Returns the letter that a ticket stores.
     pub fn letter(self) -> char {
         Self::ALL.iter().find(|(state, ..)| *state == self).map_or('-', |(_, letter, _)| *letter)
     }

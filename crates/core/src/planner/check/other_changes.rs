@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Severity};
 use crate::image::registry::FactQuery;
-use crate::journal::{ChangeEntry, ChangeSlot, Interference, may_touch, touched_services};
+use crate::journal::{ChangeEntry, ChangeTicket, Interference, may_touch, touched_services};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
 use crate::text::hint::{Control, Hint};
@@ -11,17 +11,21 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
 
     // The next claim closes a change that has not begun, if its owner shows no sign of life.
-    if let Some(ChangeEntry { slot, .. }) = input.history.unfinished()
+    if let Some(ChangeEntry { ticket, .. }) = input.history.unfinished()
         && input.ends_hold.is_none()
-        && (!slot.is_unbegun() || slot.is_foreign())
+        && (!ticket.is_unbegun() || ticket.is_foreign())
     {
-        let message =
-            format!("change {} by {} is not finished ({})", slot.name(), slot.labels.by, slot.labels.state.label());
+        let message = format!(
+            "change {} by {} is not finished ({})",
+            ticket.name(),
+            ticket.labels.by,
+            ticket.labels.state.label()
+        );
         checked.findings.push(if input.options.follows_unfinished {
             let message = format!("{message}; a deploy would wait for it, or take it over if it was interrupted");
             input.finding(Severity::Info, Code::ChangeUnfinished, message)
         } else {
-            let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(slot));
+            let finding = input.finding(Severity::Error, Code::ChangeUnfinished, message).hint(wait_or_end(ticket));
             finding.on(draft.steps.iter().map(|step| step.name.clone()))
         });
     }
@@ -29,19 +33,19 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         return checked;
     }
     for history in input.world.histories() {
-        let Some(entry) = history.unfinished().filter(|entry| may_touch(input.group, &entry.slot)) else { continue };
-        let ChangeEntry { slot, record, .. } = entry;
+        let Some(entry) = history.unfinished().filter(|entry| may_touch(input.group, &entry.ticket)) else { continue };
+        let ChangeEntry { ticket, record, .. } = entry;
         if record.is_none() && !history.is_gone(entry) {
-            checked.wants.push(FactQuery::Record(slot.change.clone()));
-        } else if let Some(found) = Interference::of_change(input.group, &draft.steps, slot, record.as_ref()) {
-            let hint = wait_or_end(slot);
+            checked.wants.push(FactQuery::Record(ticket.change.clone()));
+        } else if let Some(found) = Interference::of_change(input.group, &draft.steps, ticket, record.as_ref()) {
+            let hint = wait_or_end(ticket);
             checked.findings.push(input.finding(Severity::Warning, Code::ConcurrentChange, found.text).hint(hint));
-            checked.concurrent.push(slot.change.clone());
+            checked.concurrent.push(ticket.change.clone());
         }
     }
     checked
 }
 
-fn wait_or_end(slot: &ChangeSlot) -> Hint {
-    "wait for it to finish, or end it first with " + Control::History.or(format!("pinnace resume {}", slot.name()))
+fn wait_or_end(ticket: &ChangeTicket) -> Hint {
+    "wait for it to finish, or end it first with " + Control::History.or(format!("pinnace resume {}", ticket.name()))
 }

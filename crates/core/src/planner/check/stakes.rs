@@ -170,7 +170,7 @@ fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<Fact
     let history = input.history;
     for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
         let Some(record) = &entry.record else {
-            wants.push(FactQuery::Record(entry.slot.change.clone()));
+            wants.push(FactQuery::Record(entry.ticket.change.clone()));
             break;
         };
         let is_it = |(at, step): &(usize, &Step)| {

@@ -68,7 +68,7 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
 fn last_sent(input: &Inputs<'_>, service: &Service) -> Option<(String, Time)> {
     let mut done = input.history.updates_of(&service.id).filter(|change| change.state == StepState::Done);
     let change = done.find(|change| change.image.credentials == CredentialOrigin::Operator)?;
-    Some((change.entry.slot.name(), change.began()?))
+    Some((change.entry.ticket.name(), change.began()?))
 }
 
 /// Returns the newest task that lacked its image, unless a node has since got an image that was new to the service.

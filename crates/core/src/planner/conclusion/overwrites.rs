@@ -27,8 +27,8 @@ fn replaced_pin(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<No
     }
     Some(Note::ReplacesPin {
         image: pin.to_owned(),
-        change: entry.slot.name(),
-        by: operator_name(&entry.slot.labels.by),
+        change: entry.ticket.name(),
+        by: operator_name(&entry.ticket.labels.by),
     })
 }
 

@@ -43,7 +43,7 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
     // Edited pins would replace pins that nobody could read; a way back must not wait for that.
     let severity =
         if unreadable.is_some() && input.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
-    let change = entry.slot.name();
+    let change = entry.ticket.name();
     let message = format!("the pins in force are not known: the record of change {change} {problem}");
     let finding = input.finding(severity, Code::RecordUnreadable, message).hint(hint);
     Some(finding.on(input.members().map(|service| service.name.clone())))
@@ -52,12 +52,12 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
 impl EndedHold {
     /// Returns the hold in which a group's change waits for a decision.
     pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
-        let slot = &world.history(group).unfinished()?.slot;
-        slot.held_unit()?;
-        let id = slot.labels.policies().into_iter().rfind(crate::journal::TemporaryPolicy::is_hold)?.service;
+        let ticket = &world.history(group).unfinished()?.ticket;
+        ticket.held_unit()?;
+        let id = ticket.labels.policies().into_iter().rfind(crate::journal::TemporaryPolicy::is_hold)?.service;
         let service = world.services.get(&id);
         let name = service.map_or("a removed service", |service| &service.name).to_owned();
-        Some(Self { change: slot.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
+        Some(Self { change: ticket.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
     }
 
     /// Returns whether a rollback of a part of the group means nothing but this hold.

@@ -98,7 +98,7 @@ fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now
     let history = input.history;
     for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
         if entry.record.is_none() {
-            draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            draft.wants.insert(FactQuery::Record(entry.ticket.change.clone()));
             return (1, Note::Starts(StartCount::Unknown));
         }
         if let Some(count) = last_number(entry, service) {
@@ -250,7 +250,7 @@ mod tests {
     use crate::diagnosis::cause::way_back;
     use crate::history::TargetSearch;
     use crate::image::registry::Facts;
-    use crate::journal::{ChangeSlot, SlotContent};
+    use crate::journal::{ChangeTicket, TicketContent};
     use crate::plan::{Goal, PlanKind, PlanOptions, RollbackChoice};
     use crate::planner::{PlanDraft, plan};
     use crate::sample;
@@ -265,7 +265,7 @@ mod tests {
     fn world(change: impl Fn(&mut Service)) -> World {
         let mut world = World::default();
         world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world.apply(
             Observation::Sightings { group: group(), sightings: Vec::new(), known_here: [].into() },
             sample::NOW,
@@ -310,16 +310,16 @@ mod tests {
     fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, step: StepState) -> String {
         let seq = plan.parent + 1;
         let change = format!("change-{seq}");
-        let labels = SlotContent {
+        let labels = TicketContent {
             group: plan.group.to_string(),
             beat: 1,
             state,
             units: vec![step],
             by: "root".into(),
             at: Some(sample::NOW),
-            ..SlotContent::default()
+            ..TicketContent::default()
         };
-        let slot = ChangeSlot {
+        let ticket = ChangeTicket {
             config: change.clone(),
             index: 1,
             seq,
@@ -327,9 +327,9 @@ mod tests {
             change: change.clone().into(),
             group_hash: plan.group.hash(),
             labels,
-            ..ChangeSlot::default()
+            ..ChangeTicket::default()
         };
-        world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
+        world.apply(Observation::ChangeTicket(Box::new(ticket)), sample::NOW);
         let record = ChangeRecord {
             v: plan.v,
             change: change.clone().into(),

@@ -58,7 +58,7 @@ fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> 
     let mut taken = Vec::new();
     for entry in history.newest_first().take_while(|entry| entry.record.is_some() || !history.is_gone(entry)) {
         let Some(record) = &entry.record else {
-            draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            draft.wants.insert(FactQuery::Record(entry.ticket.change.clone()));
             continue;
         };
         let begun = record.plan.active().filter(|(at, _)| entry.step_state(*at) != StepState::Untouched);
@@ -76,7 +76,7 @@ fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_
     // The versions of services and of the journal's configs come from one sequence.
     let is_touched = |member: &&MemberService| {
         let last = taken.iter().find(|taken| taken.step.is_on(&member.id)).unwrap_or(stop);
-        input.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.slot.index)
+        input.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.ticket.index)
     };
     let doubt = match rule.role {
         PlannedRole::Broken | PlannedRole::Replica | PlannedRole::Synchronous => return None,

@@ -10,7 +10,7 @@ use matching::{ImageMatch, match_image};
 use crate::history::known;
 use crate::history::{Past, likely_client};
 use crate::image::registry::{Fact, FactQuery, Facts, is_answered};
-use crate::journal::ChangeSlot;
+use crate::journal::ChangeTicket;
 use crate::reference::{Digest, ImageRef, RefError};
 use crate::swarm::{ChangeId, GroupKey};
 use crate::time::Time;
@@ -151,9 +151,9 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                 let is_up = world.health(&service.id).is_some_and(|health| health.running > 0);
                 let past = Past::of(world, service);
                 let arrival = past.arrival_of_image();
-                let slot = arrival.change.map(|change| &change.entry.slot);
-                let by = match slot {
-                    Some(slot) => slot.labels.by.clone(),
+                let ticket = arrival.change.map(|change| &change.entry.ticket);
+                let by = match ticket {
+                    Some(ticket) => ticket.labels.by.clone(),
                     None if arrival.images().is_some() => likely_client(service).to_owned(),
                     None => String::new(),
                 };
@@ -166,8 +166,8 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     since: arrival.change.and_then(|change| change.began()).or(Some(arrival.at)),
                     or_earlier: arrival.or_earlier,
                     by,
-                    change_name: slot.map(ChangeSlot::name),
-                    change: slot.map(|slot| slot.change.clone()),
+                    change_name: ticket.map(ChangeTicket::name),
+                    change: ticket.map(|ticket| ticket.change.clone()),
                     newer: newer_build(image, facts, &mut result.wants),
                     detail,
                 });

@@ -25,7 +25,7 @@ type Begun<'a> = Result<Option<Posted<'a>>, LeaseLost>;
 /// What the executor asks of a kind of step. A kind that writes nothing implements only `begin`.
 #[async_trait]
 pub(super) trait Driver: Sync {
-    /// Takes the step, or takes it back, and returns it if it has to be watched. Otherwise it marks the result in the slot, unless an
+    /// Takes the step, or takes it back, and returns it if it has to be watched. Otherwise it marks the result in the ticket, unless an
     /// order interrupts it. It can be called again for a step that an earlier owner has begun.
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a>;
 
@@ -121,7 +121,7 @@ impl ChangeRun {
         lacks_them
     }
 
-    /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.
+    /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached ticket write.
     pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
         let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(false) };

@@ -1,6 +1,6 @@
 //! The restoring of update policies that stood in for a service's own during a rollback or a canary.
 //!
-//! The slot names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
+//! The ticket names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
 //! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
 
 use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
@@ -15,7 +15,7 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 
 impl ChangeRun {
-    /// Adds the policy of an update for the next write of the slot; returns whether it is new.
+    /// Adds the policy of an update for the next write of the ticket; returns whether it is new.
     pub(in crate::execute) fn add_policy(&mut self, update: &PacedUpdate) -> bool {
         let Some(policy) = update.policy.as_ref().filter(|policy| !self.policies.contains(policy)) else {
             return false;
@@ -104,7 +104,7 @@ impl ChangeRun {
         Ok(is_last_copy.then_some("would drop the engine's copy of the revision that ran before"))
     }
 
-    /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the slot.
+    /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the ticket.
     async fn restore_policy(&mut self, step: &ImageStep) -> Result<(), LeaseLost> {
         let hold = self.policies.iter().find(|policy| policy.service == step.service && policy.is_hold()).cloned();
         let mut may_return = false;

@@ -1,13 +1,13 @@
 //! The hold after a step's first tasks, and its release. The hold itself is a part of the step's POST.
 //!
-//! The slot says that a hold stands once it is in the spec, and that it is released before the POST that releases it. So a hold that
-//! is in the slot and not in the spec was replaced by another tool.
+//! The ticket says that a hold stands once it is in the spec, and that it is released before the POST that releases it. So a hold that
+//! is in the ticket and not in the spec was replaced by another tool.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, HoldState, OperatorCommand, Question};
-use pinnace_core::journal::ChangeSlot;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Canary, Direction, StepState};
 use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::swarm::{Service, TaskState, describe_spread};
@@ -48,9 +48,9 @@ impl Gate for CanaryGate {
     }
 
     /// Marks a hold that another tool has replaced; otherwise puts its question again, which the order of the takeover answers.
-    async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, slot: &ChangeSlot) -> Ruled<()> {
+    async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, ticket: &ChangeTicket) -> Ruled<()> {
         let Some(image) = turn.step.image() else { return Ok(()) };
-        if slot.held_unit() != Some(turn.at) {
+        if ticket.held_unit() != Some(turn.at) {
             return Ok(());
         }
         let problem = match edited_object::read::<ServiceRevision>(&image.service, run, &mut 0).await? {

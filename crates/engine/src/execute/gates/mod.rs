@@ -1,6 +1,6 @@
 //! The gates, which decide whether a step may begin and whether it is done. Drivers ask them through [`Gates`].
 //!
-//! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the slot.
+//! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the ticket.
 
 mod canary;
 mod earlier_run;
@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use pinnace_core::change::{Concern, Wait};
-use pinnace_core::journal::ChangeSlot;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Direction, GateWait, PlannedGate, Step, StepState};
 use pinnace_core::rollout::{Convergence, ServiceObservation};
 use pinnace_core::swarm::ProbeAnswer;
@@ -67,8 +67,8 @@ trait Gate: Send + Sync {
         Ok(Ruling::Pass)
     }
 
-    /// Picks up what the previous owner left in `slot`, before the order of a takeover is obeyed.
-    async fn take_over(&self, _: &mut ChangeRun, _: Turn<'_>, _slot: &ChangeSlot) -> Ruled<()> {
+    /// Picks up what the previous owner left in `ticket`, before the order of a takeover is obeyed.
+    async fn take_over(&self, _: &mut ChangeRun, _: Turn<'_>, _ticket: &ChangeTicket) -> Ruled<()> {
         Ok(())
     }
 }
@@ -188,10 +188,10 @@ impl Gates {
         Ok(true)
     }
 
-    pub(super) async fn take_over(run: &mut ChangeRun, slot: &ChangeSlot) -> Result<(), LeaseLost> {
+    pub(super) async fn take_over(run: &mut ChangeRun, ticket: &ChangeTicket) -> Result<(), LeaseLost> {
         for (at, step) in run.steps_in(|_| true) {
             for gate in Self::of(&step).0 {
-                gate.take_over(run, Turn::forward(at, &step), slot).await?;
+                gate.take_over(run, Turn::forward(at, &step), ticket).await?;
             }
         }
         Ok(())

@@ -113,14 +113,14 @@ fn known_as(badge: Badge) -> &'static str {
 /// Lists the changes of all groups, the newest first.
 fn changes(world: &World) -> Vec<PaletteEntry> {
     let mut all: Vec<_> = world.histories().flat_map(GroupHistory::newest_first).collect();
-    all.sort_by_key(|entry| std::cmp::Reverse(entry.slot.labels.at));
+    all.sort_by_key(|entry| std::cmp::Reverse(entry.ticket.labels.at));
     let entry = |entry: &pinnace_core::journal::ChangeEntry| {
         let line = HistoryEntry::Change(entry);
-        let name = format!("{}: {}", entry.slot.name(), line.describe());
-        let target = PaletteTarget::Change(entry.slot.group()?, entry.slot.change.clone());
+        let name = format!("{}: {}", entry.ticket.name(), line.describe());
+        let target = PaletteTarget::Change(entry.ticket.group()?, entry.ticket.change.clone());
         // By these words people look for a change that waits for them.
-        let state = if entry.slot.labels.state.is_terminal() { "" } else { "unfinished resume" };
-        let also = [clean(&entry.slot.change), clean(&entry.slot.labels.why), line.by()];
+        let state = if entry.ticket.labels.state.is_terminal() { "" } else { "unfinished resume" };
+        let also = [clean(&entry.ticket.change), clean(&entry.ticket.labels.why), line.by()];
         Some(PaletteEntry::new(target, name).also(&[state, line.outcome(), &also[0], &also[1], &also[2]]))
     };
     all.into_iter().filter_map(entry).collect()

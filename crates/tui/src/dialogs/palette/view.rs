@@ -175,7 +175,7 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (StyleRole::Dim, format!("{text}  {}", clean(&one.endpoint)))
         }
         PaletteTarget::Change(group, id) => world.history(group).find(id).map_or(gone, |entry| {
-            (StyleRole::Dim, entry.slot.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())
+            (StyleRole::Dim, entry.ticket.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())
         }),
         PaletteTarget::Finding(finding) => (symbols::severity(finding.severity).1, finding.severity.to_string()),
     }

@@ -201,7 +201,7 @@ impl ShownChange<'_> {
     /// Returns whether the change has a step that only a newer pinnace knows.
     pub(crate) fn is_newer(&self) -> bool {
         self.entry.is_some_and(|entry| {
-            entry.record.as_ref().is_some_and(|record| entry.slot.resumable_policy(record).is_none())
+            entry.record.as_ref().is_some_and(|record| entry.ticket.resumable_policy(record).is_none())
         })
     }
 
@@ -234,7 +234,7 @@ impl ShownChange<'_> {
 
     /// Returns whether the change is over, so that only a new plan can take it back.
     pub(crate) fn has_ended(&self) -> bool {
-        self.entry.is_some_and(|entry| entry.slot.labels.state.is_terminal())
+        self.entry.is_some_and(|entry| entry.ticket.labels.state.is_terminal())
             && (self.progress.ended.is_some()
                 || self.stage.is_none_or(|stage| matches!(stage, ChangeStage::Over { .. })))
     }
@@ -242,7 +242,7 @@ impl ShownChange<'_> {
     /// Returns whether the change is unfinished and does not run in this console.
     pub(crate) fn is_left_open(&self) -> bool {
         let ours = self.stage.is_some_and(|stage| !matches!(stage, ChangeStage::Over { .. }));
-        let over = self.entry.map_or(self.progress.ended.is_some(), |entry| entry.slot.labels.state.is_terminal());
+        let over = self.entry.map_or(self.progress.ended.is_some(), |entry| entry.ticket.labels.state.is_terminal());
         !ours && !over
     }
 }
@@ -474,7 +474,7 @@ impl Screen for ChangeScreenState {
             let at = seen.progress.held().filter(|at| seen.progress.steps[*at].comparison.is_none())?;
             Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.comparison_query()?))
         };
-        let record = entry.map(|entry| FactQuery::Record(entry.slot.change.clone()));
+        let record = entry.map(|entry| FactQuery::Record(entry.ticket.change.clone()));
         let one = &model.clusters[self.cluster];
         let failed = self
             .failed
@@ -564,9 +564,9 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         lines.extend(failed.map(|image| format!("{image} failed here before.")));
     }
     if seen.is_left_open()
-        && let Some(entry) = seen.entry.filter(|entry| entry.slot.labels.state == ChangeState::Running)
+        && let Some(entry) = seen.entry.filter(|entry| entry.ticket.labels.state == ChangeState::Running)
     {
-        lines.push(format!("{} may still be running it, and would lose it.", clean(&entry.slot.labels.by)));
+        lines.push(format!("{} may still be running it, and would lose it.", clean(&entry.ticket.labels.by)));
     }
     lines.push(String::new());
     lines.push(model.how_to_answer("confirm"));
@@ -598,8 +598,9 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
         Err(needs) => return model.say(Severity::Warning, format!("not started: {}", needs[0]), ""),
     };
     let Some(plan) = seen.plan else { return };
-    let progress =
-        seen.entry.map_or_else(|| seen.progress.into_owned(), |entry| Progress::of_slot(&entry.slot, plan.steps.len()));
+    let progress = seen
+        .entry
+        .map_or_else(|| seen.progress.into_owned(), |entry| Progress::of_ticket(&entry.ticket, plan.steps.len()));
     let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::TakingOver { change }, progress, model.now);
     // As in its plan: nobody knows which instance is the primary.
     let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
@@ -629,7 +630,7 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     let cluster = &model.clusters[screen.cluster];
     let (history, offset) = (cluster.world.history(&screen.group), model.offset);
     let entry = match &screen.id {
-        ChangeKey::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
+        ChangeKey::Change(change) => history.newest_first().find(|entry| entry.ticket.change == *change),
         ChangeKey::Plan(_) => None,
     };
     let local = find(&cluster.local_changes, &screen.id);
@@ -637,15 +638,15 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
         // After this console gave the change up, only the journal knows what other operators do with it.
         let progress = match entry {
-            Some(entry) if given_up => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.steps.len())),
+            Some(entry) if given_up => Cow::Owned(Progress::of_ticket(&entry.ticket, local.plan.steps.len())),
             _ => Cow::Borrowed(&local.progress),
         };
         (Some(&*local.plan), progress, given_up)
     } else {
         let entry = entry?;
         let plan = entry.record.as_ref().map(|record| &record.plan);
-        let steps = plan.map_or(entry.slot.labels.units.len(), |plan| plan.steps.len());
-        (plan, Cow::Owned(Progress::of_slot(&entry.slot, steps)), entry.missing_owner().is_some())
+        let steps = plan.map_or(entry.ticket.labels.units.len(), |plan| plan.steps.len());
+        (plan, Cow::Owned(Progress::of_ticket(&entry.ticket, steps)), entry.missing_owner().is_some())
     };
     let edited = edited_by_others(plan, &progress, &cluster.world);
     // While somebody carries the change out, the lists may be older than its journal.

@@ -168,7 +168,7 @@ impl<'a> ChangeView<'a> {
     /// Adds the lines of an unfinished change that does not run here: its holder, and the possible orders by images.
     fn left_open(&self, lines: &mut Vec<Line<'static>>) {
         if let Some(entry) = self.seen.entry {
-            let begun = entry.slot.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
+            let begun = entry.ticket.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
             let (who, more) = changes::holder(entry, &begun.unwrap_or_default());
             self.say(StyleRole::Waiting, &who, lines);
             if let Some(more) = more.as_ref().filter(|_| !self.seen.is_newer()) {

@@ -688,5 +688,5 @@ fn of_pane(model: &Model, fleet: &FleetState) -> Vec<FactQuery> {
     const RECORDS: usize = 3;
     let Some(FleetRow::Group(row)) = fleet.row() else { return Vec::new() };
     let newest = model.world().history(&row.group).newest_first().take(RECORDS);
-    newest.filter(|entry| entry.record.is_none()).map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+    newest.filter(|entry| entry.record.is_none()).map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use pinnace_core::history::timeline;
+use pinnace_core::history::history_entries;
 use pinnace_core::pins::{self, MANIFEST, PinScope};
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::short;

@@ -55,13 +55,13 @@ impl<'a> HistoryRow<'a> {
     pub fn lines(&self) -> usize {
         let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
         let steps = change.record.as_ref().map_or(1, |record| record.plan.steps.len().max(1));
-        1 + steps + change.slot.labels.orders().len()
+        1 + steps + change.ticket.labels.orders().len()
     }
 
     /// Returns the identity of the entry.
     pub(crate) fn id(&self) -> HistoryRowId {
         match self.entry {
-            HistoryEntry::Change(change) => HistoryRowId::Change(change.slot.change.clone()),
+            HistoryEntry::Change(change) => HistoryRowId::Change(change.ticket.change.clone()),
             HistoryEntry::Event(event) => HistoryRowId::Event(Box::new(event.clone())),
             HistoryEntry::Gap(gap) => HistoryRowId::Gap(*gap),
         }
@@ -70,7 +70,7 @@ impl<'a> HistoryRow<'a> {
     /// Returns whether the entry has this identity.
     fn is(&self, id: &HistoryRowId) -> bool {
         match (self.entry, id) {
-            (HistoryEntry::Change(change), HistoryRowId::Change(id)) => change.slot.change == *id,
+            (HistoryEntry::Change(change), HistoryRowId::Change(id)) => change.ticket.change == *id,
             (HistoryEntry::Event(event), HistoryRowId::Event(id)) => event == id.as_ref(),
             (HistoryEntry::Gap(gap), HistoryRowId::Gap(id)) => gap == id,
             _ => false,
@@ -94,9 +94,9 @@ fn mentions(entry: &HistoryEntry<'_>, word: &str) -> bool {
         return true;
     }
     let Some(change) = entry.change() else { return false };
-    let labels = &change.slot.labels;
+    let labels = &change.ticket.labels;
     let steps = change.record.iter().flat_map(|record| &record.plan.steps);
-    [labels.group.as_str(), &labels.why, &labels.summary, &change.slot.change, &change.slot.name()]
+    [labels.group.as_str(), &labels.why, &labels.summary, &change.ticket.change, &change.ticket.name()]
         .iter()
         .any(|text| is_in(text))
         || steps
@@ -198,8 +198,8 @@ impl HistoryState {
         let cluster = self.cluster;
         match chosen(model, self)? {
             HistoryEntry::Change(entry) => {
-                let group = entry.slot.group().filter(|_| !entry.slot.labels.state.is_terminal())?;
-                Some(Destination::Change { cluster, group, id: ChangeKey::Change(entry.slot.change.clone()) })
+                let group = entry.ticket.group().filter(|_| !entry.ticket.labels.state.is_terminal())?;
+                Some(Destination::Change { cluster, group, id: ChangeKey::Change(entry.ticket.change.clone()) })
             }
             HistoryEntry::Event(event) => match &event.what {
                 ExternalEventKind::Deployed { .. } => None,
@@ -265,8 +265,8 @@ impl Screen for HistoryState {
             (Some(_), Some(_)) => Unavailable::NoService,
         };
         let mut selection = Selection::new(self.cluster, missing);
-        selection.change = entry.map(|entry| entry.slot.change.clone());
-        selection.group = entry.and_then(|entry| entry.slot.group());
+        selection.change = entry.map(|entry| entry.ticket.change.clone());
+        selection.group = entry.and_then(|entry| entry.ticket.group());
         let active: Vec<&Step> = record.iter().flat_map(|record| record.plan.active()).map(|(_, step)| step).collect();
         let mut step = active.first().copied();
         match (&self.span, active.as_slice()) {
@@ -370,7 +370,7 @@ impl Screen for HistoryState {
         };
         let near = items.iter().skip_while(is_above).take(usize::from(model.size.height));
         let unread = near.filter_map(|item| item.entry.change()).filter(|change| change.record.is_none());
-        let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
+        let records = unread.map(|change| FactQuery::Record(change.ticket.change.clone()));
         let authors = model.clusters[self.cluster].recorder.queries().iter().cloned();
         records.chain(authors).chain([FactQuery::EngineEvents]).collect()
     }
@@ -418,9 +418,11 @@ fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effec
         ];
         return copy(model, parts.join("  ").trim_end(), effects);
     };
-    let change = entry.slot.change.clone();
+    let change = entry.ticket.change.clone();
     match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(&without_spec_hashes(record)).ok()) {
-        Some(record) => copy_named(model, &record, &format!("the record of change {}", entry.slot.name()), "", effects),
+        Some(record) => {
+            copy_named(model, &record, &format!("the record of change {}", entry.ticket.name()), "", effects)
+        }
         None => copy(model, &change, effects),
     }
 }
@@ -440,10 +442,10 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
         lines.extend(item.edits().into_iter().map(|edit| format!("edited   {edit}")));
         return Some(TextDialog::new("event".to_owned(), lines));
     };
-    let labels = &entry.slot.labels;
+    let labels = &entry.ticket.labels;
     let mut lines = vec![
-        format!("change   {}", entry.slot.name()),
-        format!("id       {}", clean(&entry.slot.change)),
+        format!("change   {}", entry.ticket.name()),
+        format!("id       {}", clean(&entry.ticket.change)),
         format!("outcome  {}", entry.outcome()),
         format!("by       {}", clean(&labels.by)),
     ];

@@ -92,7 +92,7 @@ fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
         Some(record) => record.plan.steps.iter().enumerate().map(|(at, step)| step_line(change, at, step)).collect(),
         None => vec![styled(StyleRole::Dim, unread(change, model))],
     };
-    for order in change.slot.labels.orders() {
+    for order in change.ticket.labels.orders() {
         let text = format!("{} {} by {}", &order.at.clock(model.offset)[..5], order.order, order.by);
         lines.push(styled(StyleRole::Dim, clean(&text)));
     }
@@ -106,7 +106,7 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     let mut pane = Pane::new(model, Title::new(entry.group_name()).with_note(note));
     pane.paragraph(StyleRole::Text, entry.describe_at(model.offset));
     let Some(change) = entry.change() else { return pane };
-    let labels = &change.slot.labels;
+    let labels = &change.ticket.labels;
     let reason = Some(clean(&labels.why)).filter(|why| !why.is_empty());
     let cause = labels.cause().map(|cause| ("cause", cause));
     pane.facts(&labelled(reason.map(|why| ("reason", why)).into_iter().chain(cause)));
@@ -138,6 +138,6 @@ fn step_line(entry: &ChangeEntry, at: usize, step: &Step) -> StyledText {
             format!("{from} → {to}")
         }
     };
-    let word = state.word(entry.slot.labels.is_refused(at));
+    let word = state.word(entry.ticket.labels.is_refused(at));
     vec![(role, format!("{sign} {word:<13}")), (StyleRole::Text, clean(&format!("{}  {what}", step.short_name())))]
 }

@@ -144,7 +144,7 @@ impl Screen for ServiceState {
         let world = &one.world;
         let change = || {
             let span = HistoryScope::Service(self.group.clone(), self.name.clone());
-            entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.slot.change.clone()))
+            entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.ticket.change.clone()))
         };
         let lacking_node =
             self.placement.iter().flat_map(|found| &found.remedies).find_map(|remedy| match &remedy.action {
@@ -281,7 +281,7 @@ impl Screen for ServiceState {
         let changes = entries(model.world(), &span).into_iter().filter_map(|entry| entry.change());
         let unread = changes.filter(|entry| entry.record.is_none());
         let mut wants: BTreeSet<_> =
-            unread.take(RECORDS).map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
+            unread.take(RECORDS).map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect();
         if let Some(service) = model.world().services.get(&self.service) {
             if matches!(self.tab, ServiceTab::Settings | ServiceTab::Placement) {
                 wants.extend(network_queries(model.world(), service));

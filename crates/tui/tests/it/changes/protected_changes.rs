@@ -60,7 +60,7 @@ fn undoing_a_rollback_wants_both() {
     let mut state = left();
     let group = GroupKey::parse("database/storefront").unwrap();
     let entry = state.model.clusters[ClusterId::FIRST].world.history(&group).unfinished().unwrap().clone();
-    let (change, mut record) = (entry.slot.change, entry.record.unwrap());
+    let (change, mut record) = (entry.ticket.change, entry.record.unwrap());
     record.plan.kind = PlanKind::Rollback;
     let seen = vec![Observation::Record { change, record: Some(Box::new(record)) }];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -812,9 +812,9 @@ fn a_partial_change_names_the_services_that_have_the_new_spec() {
     let units = [("storefront-n1-host-1", "n1"), ("storefront-n1-host-2", "n1"), ("storefront-n2-host-3", "n2")];
     let units = units.map(|(service, member)| (service, member, old.as_str(), new.as_str()));
     let mut seen = change("database/storefront", 1, ChangeState::Partial, 1, &units);
-    if let Some(Observation::ChangeSlot(slot)) = seen.first_mut() {
-        slot.index += 1;
-        slot.labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
+    if let Some(Observation::ChangeTicket(ticket)) = seen.first_mut() {
+        ticket.index += 1;
+        ticket.labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let shown = lines_of(&state).join("\n");

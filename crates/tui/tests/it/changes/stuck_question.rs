@@ -75,9 +75,10 @@ fn a_takeover_says_what_it_waits_for_and_until_when() {
         ("1f2e", "Waiting for a sign of life from root (sudo by ops, ssh from 10.0.0.7) on mgr-1"),
     ] {
         let mut state = scenario::left(200, 60);
-        let mut slot = state.model.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().slot.clone();
-        (slot.index, slot.labels.owner, slot.labels.state) = (slot.index + 1, owner.into(), ChangeState::Running);
-        let seen = vec![Observation::ChangeSlot(Box::new(slot))];
+        let mut ticket = state.model.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().ticket.clone();
+        (ticket.index, ticket.labels.owner, ticket.labels.state) =
+            (ticket.index + 1, owner.into(), ChangeState::Running);
+        let seen = vec![Observation::ChangeTicket(Box::new(ticket))];
         scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
         let effects = press(&mut state, "C enter");
         assert!(

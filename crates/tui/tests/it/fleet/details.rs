@@ -190,7 +190,7 @@ fn a_wait_says_since_when() {
 fn run_by_ann() -> (Vec<Observation>, Observation) {
     let units = [("queue", "queue", "r.example/queue:1", "r.example/queue:2")];
     let mut seen = fixture::change("service/queue", 1, ChangeState::Running, 1, &units);
-    let Some(Observation::ChangeSlot(slot)) = seen.first_mut() else { panic!("{seen:?}") };
+    let Some(Observation::ChangeTicket(slot)) = seen.first_mut() else { panic!("{seen:?}") };
     slot.labels.owner = "ann".into();
     let silent = Observation::Silent(slot.clone());
     (seen, silent)
@@ -254,7 +254,7 @@ fn the_details_of_a_past_change_tell_what_it_changed_from_what_it_left() {
     let mut state = scenario::night(120, 40);
     let units = [("shop_api", "api", "r/api:1", "r/api:2"), ("shop_web", "web", "r/web:1", "r/web:2")];
     let mut seen = change("stack/shop", 1, ChangeState::Partial, 1, &units);
-    let Observation::ChangeSlot(slot) = &mut seen[0] else { panic!() };
+    let Observation::ChangeTicket(slot) = &mut seen[0] else { panic!() };
     slot.labels.units = vec![StepState::Untouched, StepState::Done];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     state.fleet.cursor = Some(FleetRowId::Service("shop_web-id".into()));

@@ -161,8 +161,8 @@ fn what_was_taken_back_is_not_offered_again() {
     assert!(footer(&opened(drained_by_ann(Vec::new()))).contains("R roll back drain wrk-3"));
     // On the screen of the change, the same key rolls it back.
     let mut rolled_back = drained_by_ann(Vec::new());
-    if let Some(Observation::ChangeSlot(slot)) = rolled_back.first_mut() {
-        slot.labels.state = ChangeState::RolledBackByUser;
+    if let Some(Observation::ChangeTicket(ticket)) = rolled_back.first_mut() {
+        ticket.labels.state = ChangeState::RolledBackByUser;
     }
     // Afterwards, it makes a change of its own.
     let mut undone = drained_by_ann(Vec::new());
@@ -208,8 +208,8 @@ fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
     let mut state = on_node(120, 40, "wrk-1");
     observe(&mut state, drained_by_ann(Vec::new()));
     let mut unbegun = change("swarm/nodes", 2, ChangeState::Abandoned, 1, &[("wrk-1", "wrk-1", "", "")]);
-    if let Some(Observation::ChangeSlot(slot)) = unbegun.first_mut() {
-        slot.labels.units = vec![StepState::Untouched];
+    if let Some(Observation::ChangeTicket(ticket)) = unbegun.first_mut() {
+        ticket.labels.units = vec![StepState::Untouched];
     }
     observe(&mut state, unbegun);
     press(&mut state, "R");
@@ -222,8 +222,8 @@ fn an_unfinished_change_of_nodes_is_opened_from_a_node() {
     let mut state = on_node(120, 40, "wrk-3");
     press(&mut state, "enter");
     let mut seen = drained_by_ann(Vec::new());
-    if let Some(Observation::ChangeSlot(slot)) = seen.first_mut() {
-        slot.labels.state = ChangeState::Detached;
+    if let Some(Observation::ChangeTicket(ticket)) = seen.first_mut() {
+        ticket.labels.state = ChangeState::Detached;
     }
     observe(&mut state, seen);
     let text = lines_of(&state).join("\n");

@@ -72,7 +72,10 @@ pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &Prop
             runs.push((None, is_proposed(&change.image.from.image, &rewrite.from.revision.template)));
         }
         if change.state == StepState::Done {
-            runs.push((change.entry.slot.created, is_proposed(&change.image.to.image, &rewrite.to.revision.template)));
+            runs.push((
+                change.entry.ticket.created,
+                is_proposed(&change.image.to.image, &rewrite.to.revision.template),
+            ));
         }
     }
     let newest = |wanted: bool| runs.iter().filter(|(_, is_proposed)| *is_proposed == wanted).map(|(at, _)| *at).max();

@@ -81,5 +81,5 @@ fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
     let began = input.world.health(&service.id).and_then(|health| health.since.filter(|_| !health.since_or_earlier));
     last.step.watches_client()
         && last.state != StepState::Done
-        && began <= last.entry.slot.written.map(|end| end.after(USUAL_START))
+        && began <= last.entry.ticket.written.map(|end| end.after(USUAL_START))
 }

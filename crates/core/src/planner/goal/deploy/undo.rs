@@ -53,7 +53,7 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
             (_, Some(service)) => {
                 let stands = step.replicas().is_some_and(|count| service.mode == ServiceMode::Replicated(count.to));
                 if stands && !input.options.rollback.image_only && step.expects.workload != Workload::Periodic {
-                    unscale(input, draft, &Scope::Service(service.name.clone()), &entry.slot.change);
+                    unscale(input, draft, &Scope::Service(service.name.clone()), &entry.ticket.change);
                 }
                 continue;
             }

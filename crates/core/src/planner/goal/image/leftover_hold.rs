@@ -38,7 +38,7 @@ pub(crate) fn without_leftover_hold(
     if !input.world.has_leftover_hold(service) {
         return None;
     }
-    let mut holds = input.history.newest_first().filter_map(|entry| entry.slot.labels.former_hold());
+    let mut holds = input.history.newest_first().filter_map(|entry| entry.ticket.labels.former_hold());
     let order = if service.policy.start_first { "start-first" } else { "stop-first" };
     let (value, which) = match holds.find(|hold| hold.service == service.id) {
         Some(hold) => (hold.own, "the policy from before that hold"),

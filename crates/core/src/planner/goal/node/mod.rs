@@ -51,7 +51,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
         return draft.findings.push(input.finding(Severity::Info, Code::NoWayBack, message).hint(hint));
     };
     let Some(record) = &entry.record else {
-        draft.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+        draft.wants.insert(FactQuery::Record(entry.ticket.change.clone()));
         return;
     };
     let mut targets = Vec::new();
@@ -276,7 +276,7 @@ mod tests {
         };
         world.apply(Observation::Nodes(["a", "b", "c"].map(node).to_vec()), sample::NOW);
         world.apply(Observation::Services(services.iter().map(|(service, _)| service.clone()).collect()), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         for (service, on) in services {
             let task = |(slot, node): (u64, &&str)| Task {
                 slot: (service.mode != ServiceMode::Global).then_some(slot),
@@ -523,7 +523,7 @@ mod tests {
             ..sample::node(name)
         };
         world.apply(Observation::Nodes(nodes.iter().map(node).collect()), sample::NOW);
-        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world
     }
 

@@ -122,8 +122,10 @@ pub(crate) fn dead_end_findings(
                 choose + "; if more than the image changed, the copy of what worked is gone" + keep_copies(world)
             }
             (None, None) => match input.history.newest_first().next() {
-                Some(entry) if entry.slot.labels.kind() == Some(PlanKind::Scale.as_str()) && !entry.left_nothing() => {
-                    choose + format!("; `pinnace rollback {}` undoes the last scaling", quoted(&entry.slot.name()))
+                Some(entry)
+                    if entry.ticket.labels.kind() == Some(PlanKind::Scale.as_str()) && !entry.left_nothing() =>
+                {
+                    choose + format!("; `pinnace rollback {}` undoes the last scaling", quoted(&entry.ticket.name()))
                 }
                 _ => choose,
             },

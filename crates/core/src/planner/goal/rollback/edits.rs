@@ -82,7 +82,7 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
 
 /// Says how to undo a last write that changed only what no rollback restores, such as the replicas or a policy.
 pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hint> {
-    let is_by_others = service.last_update() > input.history.newest().and_then(|entry| entry.slot.written);
+    let is_by_others = service.last_update() > input.history.newest().and_then(|entry| entry.ticket.written);
     if !is_by_others
         || service.has_scheduler()
         || service.has_new_revision()

@@ -85,7 +85,7 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     for service in in_scope(input, scope) {
         draft.wants.extend(unread(history, history.unread_changes()));
         let Some(change) = entry.update_of(&service.id) else { continue };
-        let id = entry.slot.change.clone();
+        let id = entry.ticket.change.clone();
         let is_whole = !input.options.rollback.image_only;
         if is_whole && change.image.rewrite.is_some() {
             draft.want_history(input, &service);

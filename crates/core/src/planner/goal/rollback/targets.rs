@@ -215,7 +215,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
     let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
     let mut others: Targets = match deploy {
         Some(entry) if input.options.rollback.whole_deploy => {
-            let mut all = before_change(input, draft, &Scope::Group, &entry.slot.change);
+            let mut all = before_change(input, draft, &Scope::Group, &entry.ticket.change);
             all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
             all
         }
@@ -457,7 +457,7 @@ fn immediately_before(
 }
 
 fn seq(input: &Inputs<'_>, change: &ChangeId) -> u64 {
-    input.history.find(change).map_or(0, |entry| entry.slot.seq)
+    input.history.find(change).map_or(0, |entry| entry.ticket.seq)
 }
 
 fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {

@@ -246,7 +246,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             }
         }
         if tries >= TRIES {
-            // The POST may still be carried out: the slot keeps naming it, and a later owner fences it first.
+            // The POST may still be carried out: the ticket keeps naming it, and a later owner fences it first.
             return Err(LeaseLost::Stuck("the engine neither accepts nor refuses the update".into()));
         }
         if let Some(problem) = kind.forbids(run, turn, &revision).await? {
@@ -282,7 +282,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
     Ok(UpdateResult::Applied(ready.map(|ready| ready.known)))
 }
 
-/// Prepares an attempt to post, from the one before if there was one. The next write of the slot names its temporary policy.
+/// Prepares an attempt to post, from the one before if there was one. The next write of the ticket names its temporary policy.
 async fn prepare<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
@@ -342,7 +342,7 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
         Some(now) => (StepState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
     };
     run.fail(turn.at, Problem { why: format!("after its update, {}", problem.why), ..problem });
-    // The slot keeps naming the POST in doubt.
+    // The ticket keeps naming the POST in doubt.
     run.mark(turn.at, state, run.doubt).await
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, Concern};
 use pinnace_core::finding::Code;
-use pinnace_core::journal::ChangeSlot;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::swarm::ServiceMode;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, MemberService, PatroniCluster, Source, Way};
@@ -43,7 +43,7 @@ pub(super) struct PatroniGate {
     recovery: Recovery,
 }
 
-/// Returns the client for some members, once the slot names its jobs.
+/// Returns the client for some members, once the ticket names its jobs.
 pub(super) async fn client<'a>(
     run: &'a mut ChangeRun,
     at: usize,
@@ -72,7 +72,7 @@ impl Gate for PatroniGate {
     }
 
     /// Gives a switchover that was announced the time to take effect.
-    async fn take_over(&self, run: &mut ChangeRun, _: Turn<'_>, _: &ChangeSlot) -> Ruled<()> {
+    async fn take_over(&self, run: &mut ChangeRun, _: Turn<'_>, _: &ChangeTicket) -> Ruled<()> {
         if !run.keeper.stored().has_switchover() {
             return Ok(());
         }
@@ -130,7 +130,7 @@ impl PatroniGate {
         })
     }
 
-    /// Asks for a switchover, which the slot names meanwhile.
+    /// Asks for a switchover, which the ticket names meanwhile.
     async fn switch_over(
         &self,
         run: &mut ChangeRun,

@@ -87,7 +87,7 @@ impl ChangeView<'_> {
     fn cause(&self, planned: Option<&Step>, lines: &mut Vec<Line<'static>>) {
         let one = &self.model.clusters[self.screen.cluster];
         let newest = one.world.history(&self.screen.group).newest_first().next();
-        let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.slot.seq == newest.slot.seq);
+        let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.ticket.seq == newest.ticket.seq);
         if is_newest
             && let Some(found) =
                 planned.and_then(|step| diagnose(&one.world, &one.facts, one.world.services.get(step.service()?.id)?))

@@ -99,8 +99,8 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
     };
     ServiceRow {
         host: (group.kind == GroupKind::Database && !step.hosts.is_empty()).then(|| clean(&step.hosts)),
-        last_change: LastChange { at: entry.slot.labels.at.or(entry.slot.created), parts: String::new() },
-        note: Some(RowNote::Gone(clean(&entry.slot.labels.summary))),
+        last_change: LastChange { at: entry.ticket.labels.at.or(entry.ticket.created), parts: String::new() },
+        note: Some(RowNote::Gone(clean(&entry.ticket.labels.summary))),
         ..bare_row(view, group, &step.name, step.member.clone(), summary)
     }
 }

@@ -1,4 +1,4 @@
-//! Slots: the mutable part of a change in the journal.
+//! Tickets: the mutable part of a change in the journal.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{LABEL_GROUP, LABEL_V, SLOT, TemporaryPolicy, UpdateIntent};
+use super::{LABEL_GROUP, LABEL_V, TICKET, TemporaryPolicy, UpdateIntent};
 use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress};
 use crate::plan::{
     Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, PlanKind, StepState, TAGGED_VERSION, VERSION,
@@ -16,34 +16,34 @@ use crate::swarm::id::ChangeId;
 use crate::text::sanitize::{clean, without_middle};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
-/// The slot of a change: claim, order, progress and outcome.
+/// The ticket of a change: claim, order, progress and outcome.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ChangeSlot {
-    /// The id of the Docker config that stores the slot.
+pub struct ChangeTicket {
+    /// The id of the Docker config that stores the ticket.
     pub config: String,
     /// The config's version index; every write is a compare-and-swap on it.
     pub index: u64,
     /// The time of the claim.
     pub created: Option<Time>,
-    /// The time of the last slot write: the end of a change that has ended.
+    /// The time of the last ticket write: the end of a change that has ended.
     pub written: Option<Time>,
     /// The offset between the clocks when it was read.
     pub clock_offset: ClockOffset,
     /// The change's number within its group, from 1.
     pub seq: u64,
-    /// The protocol version that the change needs; a slot above [`VERSION`] is only displayed.
+    /// The protocol version that the change needs; a ticket above [`VERSION`] is only displayed.
     pub v: u32,
     /// The change's id, a `UUIDv7`.
     pub change: ChangeId,
     /// The first 20 hexadecimal digits of the SHA-256 of the group's text.
     pub group_hash: String,
     /// The mutable part.
-    pub labels: SlotContent,
+    pub labels: TicketContent,
 }
 
-/// The part of a slot that its owner writes, stored as labels of the config.
+/// The part of a ticket that its owner writes, stored as labels of the config.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SlotContent {
+pub struct TicketContent {
     /// The group's text, such as `stack/shop`.
     pub group: String,
     /// The owner's random name; empty if nobody owns the change.
@@ -66,15 +66,15 @@ pub struct SlotContent {
     /// The owner's process identity, `host boot-id pid`: on the same machine, a process that is gone is
     /// detected at once.
     pub home: String,
-    /// The labels that not every slot has, and those of a newer version; they are kept when the slot is written.
+    /// The labels that not every ticket has, and those of a newer version; they are kept when the ticket is written.
     pub extra: BTreeMap<String, String>,
 }
 
-pub fn slot_name(group: &GroupKey, seq: u64) -> String {
-    format!("{SLOT}{}.{seq}", group.hash())
+pub fn ticket_name(group: &GroupKey, seq: u64) -> String {
+    format!("{TICKET}{}.{seq}", group.hash())
 }
 
-impl SlotContent {
+impl TicketContent {
     /// Returns the labels of the config, as they are stored.
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
@@ -130,7 +130,7 @@ const KIND: &str = "pinnace.kind";
 /// The label with the reason why a step failed.
 const CAUSE: &str = "pinnace.cause";
 
-impl SlotContent {
+impl TicketContent {
     pub(super) fn json<T: DeserializeOwned>(&self, label: &str) -> Option<T> {
         serde_json::from_str(self.extra.get(label)?).ok()
     }
@@ -208,7 +208,7 @@ impl SlotContent {
 /// The number above every possible number of a change: no group gets there.
 const BEYOND: u64 = 1 << 53;
 
-/// Returns the mistake in a number as it stands in a slot's name; `None` if a change can have it.
+/// Returns the mistake in a number as it stands in a ticket's name; `None` if a change can have it.
 pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
     match number.parse::<u64>() {
         // A number in another form would count twice.
@@ -220,7 +220,7 @@ pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
     }
 }
 
-impl ChangeSlot {
+impl ChangeTicket {
     pub fn name(&self) -> String {
         self.group().map_or_else(|| clean(&self.change), |group| crate::swarm::id::change_name(&group.name, self.seq))
     }
@@ -237,7 +237,7 @@ impl ChangeSlot {
         self.created.map(|at| self.clock_offset.to_swarm(at))
     }
 
-    /// Parses a slot from its config; `None` if the name is not that of a slot, or the labels name another group.
+    /// Parses a ticket from its config; `None` if the name is not that of a ticket, or the labels name another group.
     pub fn read(
         config: &str,
         index: u64,
@@ -245,7 +245,7 @@ impl ChangeSlot {
         name: &str,
         labels: &BTreeMap<String, String>,
     ) -> Option<Self> {
-        let (group_hash, number) = name.strip_prefix(SLOT)?.rsplit_once('.')?;
+        let (group_hash, number) = name.strip_prefix(TICKET)?.rsplit_once('.')?;
         let seq = number.parse::<u64>().ok().filter(|_| number_mistake(number).is_none())?;
         if labels.get(LABEL_GROUP).is_some_and(|group| group != group_hash) {
             return None;
@@ -255,7 +255,7 @@ impl ChangeSlot {
         let v = take(LABEL_V).parse().unwrap_or(0);
         take(LABEL_GROUP);
         let change = take("pinnace.change");
-        let read = SlotContent {
+        let read = TicketContent {
             group: take("pinnace.text"),
             owner: take("pinnace.owner"),
             beat: take("pinnace.beat").parse().unwrap_or(0),
@@ -283,7 +283,7 @@ impl ChangeSlot {
         })
     }
 
-    /// Returns whether a version of the protocol that this program does not know wrote the slot, or the config has no
+    /// Returns whether a version of the protocol that this program does not know wrote the ticket, or the config has no
     /// valid version label.
     pub fn is_foreign(&self) -> bool {
         !(FIRST_VERSION..=VERSION).contains(&self.v)
@@ -318,7 +318,7 @@ impl ChangeSlot {
     }
 }
 
-// The orders that a slot names: who pressed what, and who took the change over. Every manager reads them with the slot, also
+// The orders that a ticket names: who pressed what, and who took the change over. Every manager reads them with the ticket, also
 // while the change runs.
 
 /// The label with the newest orders.
@@ -341,7 +341,7 @@ pub struct OperatorCommandEntry {
     pub by: String,
 }
 
-impl SlotContent {
+impl TicketContent {
     /// Returns the newest orders, the oldest first; none if the label cannot be read.
     pub fn orders(&self) -> Vec<OperatorCommandEntry> {
         let read = |line: &str| {
@@ -371,24 +371,24 @@ pub fn operator_name(by: &str) -> String {
     clean(behind.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())
 }
 
-/// The time without a slot write after which the owner shows no sign of life.
+/// The time without a ticket write after which the owner shows no sign of life.
 pub const STILL: Duration = Duration::from_secs(30);
 /// The longest response time of a read that counts; a slower or failed read restarts the wait.
 pub(crate) const PROMPT: Duration = Duration::from_secs(2);
 
-/// The time for which a slot's version index did not move, counted only between reads that were answered
+/// The time for which a ticket's version index did not move, counted only between reads that were answered
 /// promptly.
 ///
 /// While the swarm takes no writes, a live owner looks the same. The verdict is therefore "no sign of
 /// life", never "dead".
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SlotIdleTimer {
+pub struct TicketIdleTimer {
     index: u64,
     since: Option<Duration>,
 }
 
-impl SlotIdleTimer {
-    /// Applies a read of the slot, and returns whether the index has not moved for [`STILL`].
+impl TicketIdleTimer {
+    /// Applies a read of the ticket, and returns whether the index has not moved for [`STILL`].
     ///
     /// `asked` and `answered` are the times of the request and of the answer, by a local clock that
     /// includes suspension, like the boot clock.
@@ -417,20 +417,20 @@ impl SlotIdleTimer {
 }
 
 impl Progress {
-    /// Returns the progress that a slot records, for a plan with this many steps.
-    pub fn of_slot(slot: &ChangeSlot, steps: usize) -> Self {
+    /// Returns the progress that a ticket records, for a plan with this many steps.
+    pub fn of_ticket(ticket: &ChangeTicket, steps: usize) -> Self {
         let mut progress = Self::new(steps);
-        progress.seq = slot.seq;
-        progress.by.clone_from(&slot.labels.by);
-        for (at, (step, state)) in progress.steps.iter_mut().zip(&slot.labels.units).enumerate() {
-            (step.state, step.hold) = (*state, slot.labels.hold(at));
-            step.is_refused = *state == StepState::RolledBack && slot.labels.is_refused(at);
+        progress.seq = ticket.seq;
+        progress.by.clone_from(&ticket.labels.by);
+        for (at, (step, state)) in progress.steps.iter_mut().zip(&ticket.labels.units).enumerate() {
+            (step.state, step.hold) = (*state, ticket.labels.hold(at));
+            step.is_refused = *state == StepState::RolledBack && ticket.labels.is_refused(at);
             if matches!(state, StepState::RollingBack | StepState::RolledBack) {
                 step.direction = Direction::Back;
             }
         }
-        if slot.labels.state.is_terminal() {
-            progress.ended = Some((slot.labels.state, slot.labels.summary.clone()));
+        if ticket.labels.state.is_terminal() {
+            progress.ended = Some((ticket.labels.state, ticket.labels.summary.clone()));
         }
         progress
     }
@@ -438,12 +438,13 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::ChangeSlot;
+    use crate::journal::ChangeTicket;
 
     #[test]
     fn the_newest_orders_are_kept_as_given() {
-        let slot = ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.4", &std::collections::BTreeMap::new()).unwrap();
-        let mut labels = slot.labels;
+        let ticket =
+            ChangeTicket::read("cfg", 1, None, "pinnace.s.0123.4", &std::collections::BTreeMap::new()).unwrap();
+        let mut labels = ticket.labels;
         assert_eq!(labels.orders(), []);
         for nth in 0..10 {
             let by = if nth == 9 { "ann | x/y on host".to_owned() } else { "b".repeat(200) };
@@ -473,7 +474,7 @@ mod tests {
     fn only_time_between_two_prompt_reads_counts() {
         let every = |from: u64, to: u64| (from..=to).map(|second| (second, 10, 7));
         let verdict = |reads: Vec<(u64, u64, u64)>| {
-            let mut still = SlotIdleTimer::default();
+            let mut still = TicketIdleTimer::default();
             reads.into_iter().find_map(|(second, takes, index)| {
                 let asked = Duration::from_secs(second);
                 if index == 0 {
