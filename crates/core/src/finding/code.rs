@@ -420,7 +420,7 @@ codes! {
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
         "Add `--last-deploy` to undo the deploy that changed them instead.";
         "the engine keeps one previous spec";
-    SkipsDeploy = "skips-deploy", "warning; info for a release that crashed":
+    SkipsDeploy = "skips-deploy", "warning; info for a release or a previous spec that failed":
         "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";
         "this goes back past 1.1, which may have worked";
         "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";

@@ -157,9 +157,9 @@ fn outcome(past: &Past<'_>, image: &str) -> ImageRunOutcome {
     let mut longest = evidence.longest;
     // A change saw it work, and the next deploy ended that.
     for (next, deploy) in past.pairs().filter(|(_, deploy)| same(deploy.image, image)) {
-        if !next.or_earlier && deploy.change.is_some_and(|change| change.state == StepState::Done) {
-            longest = longest.max(Some(next.at.since(deploy.at)).filter(|span| !span.is_zero()));
-        }
+        let done = deploy.change.filter(|change| change.state == StepState::Done && !next.traces.is_empty());
+        let span = done.and_then(|change| change.began()).map(|began| next.at.since(began));
+        longest = longest.max(span.filter(|span| !span.is_zero()));
     }
     let mut tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image)).peekable();
     let never_started =

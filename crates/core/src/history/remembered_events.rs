@@ -1,9 +1,8 @@
 //! Deploys, removals and scalings that nobody watched, and that only the engine's own events still show.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use super::past::{Deploy, Past, Trace};
+use super::past::{Deploy, Past, ROUNDING, Trace};
 use super::past_queries::task_query;
 use super::rewrites::is_by_deploy;
 use super::service_update::ServiceUpdate;
@@ -13,9 +12,6 @@ use crate::swarm::{GroupKey, GroupKind, REPLICAS, ServiceId, SpecDifference, mem
 use crate::swarm::{Service, UpdateState};
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{ServiceEvent, ServiceEventKind, World};
-
-/// Docker dates an event like the write that it tells of, but for rounding.
-const MOMENT: Duration = Duration::from_millis(100);
 
 /// Returns the removals and scalings that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
 pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {
@@ -122,7 +118,7 @@ fn services_with_earlier_deploys(world: &World) -> impl Iterator<Item = &Service
         let is_write =
             matches!(event.kind, ServiceEventKind::Image { .. } | ServiceEventKind::Rollout(UpdateState::Updating));
         let is_in_spec =
-            service.has_new_revision() && service.last_update().is_some_and(|at| at <= event.at.after(MOMENT));
+            service.has_new_revision() && service.last_update().is_some_and(|at| at <= event.at.after(ROUNDING));
         if is_write && !is_in_spec {
             services.insert(&service.id, service);
         }

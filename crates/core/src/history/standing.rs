@@ -4,8 +4,10 @@ use super::RollbackTarget;
 use super::evidence::of_image;
 use super::past::{Deploy, Past, Template};
 use super::revisions::{has_own_trouble, revision_of};
+use crate::plan::StepState;
 use crate::reference::is_named;
 use crate::swarm::UpdateState;
+use crate::timeline::limits::SETTLED;
 use crate::timeline::{Clue, RunVerdict};
 
 /// What an earlier deploy is worth as a target.
@@ -61,7 +63,12 @@ pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Op
             break;
         }
 
-        let standing = if has_failed_tasks(past, deploy) {
+        // It was replaced before it could have settled.
+        if deploy.tasks().next().is_some() && deploy.until < Some(deploy.at.after(SETTLED)) {
+            continue;
+        }
+
+        let standing = if has_failed(past, deploy) {
             Standing::Failed
         } else if past.rollback_of(deploy).is_some() {
             Standing::RolledBack
@@ -94,7 +101,10 @@ fn is_edit(deploy: &Deploy<'_>) -> bool {
 }
 
 /// Docker also completes a rollout whose tasks crash after its monitor period.
-fn has_failed_tasks(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
+fn has_failed(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
+    if deploy.change.is_some_and(|change| change.state == StepState::Failed) {
+        return true;
+    }
     if let Some(revision) = revision_of(past, deploy) {
         return revision.verdict == RunVerdict::FailedHere;
     }

@@ -264,16 +264,16 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
     if let Some(previous) = previous.filter(|previous| previous.verdict != RunVerdict::FailedHere) {
         return Some(previous.into());
     }
-    for (deploy, before) in past.pairs().filter(|(deploy, _)| deploy.replaced.is_none() || deploy.replaces_tasks()) {
+    for (deploy, before) in past.pairs().filter(|(deploy, _)| deploy.is_new_revision()) {
         if deploy.images().is_none() || deploy.rollback.is_some() || same(before.image, service.image()) {
             break;
         }
-        let has_failed = (previous.is_some() && before.is_previous_spec())
-            || before.rollout == Some(&UpdateState::Paused)
-            || of_image(past, before.image).has_failed();
-        if !has_failed {
+        let is_failed_spec = before.is_previous_spec() || before.rollout == Some(&UpdateState::Paused);
+        let evidence = of_image(past, before.image);
+        if !is_failed_spec && !evidence.has_failed() && (previous.is_none() || !evidence.was_missing) {
             return Some(past.image_target(before));
         }
+
         // The image alone would not undo it.
         if !deploy.edits.is_empty() {
             break;
@@ -287,10 +287,7 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
 /// Returns whether Docker has taken the last deploy of a service back, or is doing so, and what it restores does not fail.
 pub(crate) fn is_mended_by_docker(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
-    let last = past
-        .deploys
-        .iter()
-        .find(|deploy| deploy.rollback.is_some() || deploy.replaced.is_none() || deploy.replaces_tasks());
+    let last = past.deploys.iter().find(|deploy| deploy.is_new_revision());
     if last.and_then(|deploy| deploy.rollback) != Some(RollbackBy::Docker) || has_own_trouble(world, service) {
         return false;
     }

@@ -106,7 +106,7 @@ async fn a_drain_of_two_nodes_killed_at_every_write() {
 async fn a_finished_drain_that_was_reversed_is_named_and_the_rest_goes_on() {
     let swarm = labelled();
     let first = swarm.behind("node-1", |call, when| {
-        if call.what().starts_with("slot running dddp") && when == When::Before { Act::Kill } else { Act::Pass }
+        if call.what().starts_with("ticket running dddp") && when == When::Before { Act::Kill } else { Act::Pass }
     });
     assert_eq!(first.run(&DRAIN).await.code, None);
     let drained = if swarm.availability("node-3").await == "drain" { "node-3" } else { "node-2" };

@@ -86,3 +86,14 @@ async fn the_canary_of_a_variable_is_told_from_the_old_tasks() {
     run(&swarm.at("node-2"), &["rollback", "shop_api"]).await.exit(0);
     assert_eq!(specs(&swarm).await, before);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_deploy_says_once_that_it_replaces_a_pin_that_was_set_by_hand() {
+    let (_swarm, operator) = deployed(&json!({ "web": service("1") })).await;
+    run(&operator, &["apply", "shop_web", "--pin", "2"]).await.exit(0);
+    let said = deploy(&operator, &json!({ "web": service("3") }), &["--ack"]).await.exit(0);
+    says(&said, &["replaces the pin to 2", "set in shop#2"]);
+    let said = deploy(&operator, &json!({ "web": service("1") }), &["--ack"]).await.exit(0);
+    assert!(!said.has("replaces the pin"), "{said:#?}");
+}

@@ -31,3 +31,58 @@ async fn a_console_restores_the_revision_that_it_offered() {
         assert_no_marker(&swarm, &operator).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_previous_spec_whose_update_was_paused_is_passed_over() {
+    let swarm = swarm_of(&["web"], 1, "");
+    deploy(&swarm, "web", "crash", |_| ());
+    pass(120).await;
+    deploy(&swarm, "web", "late", |_| ());
+    pass(300).await;
+    let operator = swarm.at("node-1");
+    says(&roll_back(&operator, &["web"]).await.exit(3), "1.0.0 is not known to have run well");
+    assert_eq!(tag(&swarm, "web"), "late");
+    operator.run(&["rollback", "web", "--ack"]).await.exit(0);
+    assert_eq!(tag(&swarm, "web"), "1.0.0");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_says_that_it_overwrites_the_last_copy() {
+    let cases: [(&[&str], bool); 5] = [
+        (&["set", "web", "--env-add", "A=2"], true),
+        (&["apply", "web", "--pin", "1.2.0"], true),
+        (&["redeploy", "web"], true),
+        (&["apply", "web", "--pin", "1.0.0"], false),
+        (&["rollback", "web"], false),
+    ];
+    for keeps_releases in [false, true] {
+        let swarm = swarm_of(&["web"], 1, "");
+        let operator = swarm.at("node-1");
+        if keeps_releases {
+            operator.run(&["releases", "enable"]).await.exit(0);
+        }
+        deploy(&swarm, "web", "crash", |_| ());
+        pass(120).await;
+        for (verb, overwrites) in cases {
+            let said = operator.run(&[verb, &["--dry-run"]].concat()).await;
+            assert_eq!(said.has("a rollback may no longer find 1.0.0"), overwrites && !keeps_releases, "{said:#?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_handover_has_each_deploy_once_also_after_its_rollback() {
+    let swarm = swarm_of(&["web"], 1, "");
+    let operator = swarm.at("node-1");
+    deploy(&swarm, "web", "1.1.0", |spec| set_variable(spec, "A", "2"));
+    pass(120).await;
+    roll_back(&operator, &["web", "--last-deploy"]).await.exit(0);
+    operator.run(&["node", "drain", "node-3", "--ack"]).await.exit(0);
+    for _ in 0..2 {
+        let handover = operator.run(&["report", "--json"]).await.exit(0).json();
+        let changed = handover["changed"].as_array().unwrap();
+        let deploys: Vec<_> =
+            changed.iter().filter_map(Value::as_str).filter(|item| item.contains("(deployed)")).collect();
+        assert!(matches!(deploys[..], [only] if only.contains("1.1.0 (was 1.0.0); environment (A)")), "{changed:#?}");
+    }
+}

@@ -78,7 +78,7 @@ async fn a_change_that_rolls_itself_back_does_not_wait_either() {
         assert_eq!((spec(&swarm, "web").await, is_by_engine(&swarm, "web").await), (good, !has_label));
         let versions: BTreeSet<String> = (operator.writes().iter())
             .filter_map(|call| {
-                serde_json::from_str::<Value>(&call.body).ok().filter(|_| call.what().starts_with("slot"))
+                serde_json::from_str::<Value>(&call.body).ok().filter(|_| call.what().starts_with("ticket"))
             })
             .map(|slot| format!("{} {}", slot["Labels"]["pinnace.v"], slot["Labels"]["pinnace.policies"].is_string()))
             .collect();

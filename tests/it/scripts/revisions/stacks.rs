@@ -40,7 +40,7 @@ async fn the_whole_deploy_is_posted_first_and_watched_together() {
     let operator = swarm.at("node-1");
     let said = operator.run(&["rollback", "shop", "--whole-deploy", "--settle", "60"]).await.exit(0);
     assert_eq!(swarm.specs(&SERVICES).await, good);
-    assert!(operator.writes().iter().any(|call| call.what().starts_with("slot running ppp")), "{}", said.out);
+    assert!(operator.writes().iter().any(|call| call.what().starts_with("ticket running ppp")), "{}", said.out);
     assert!((60..120).contains(&said.took.as_secs()), "{said:?}");
 }
 

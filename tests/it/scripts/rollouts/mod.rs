@@ -281,7 +281,7 @@ async fn the_image_is_verified_before_each_unit() {
     let before = swarm.specs(&["s_a", "s_b"]).await;
     let other = swarm.clone();
     let operator = swarm.behind("node-1", move |call, when| {
-        if when == When::After && call.what() == "slot running d- " {
+        if when == When::After && call.what() == "ticket running d- " {
             other.sim.with(|world| remove(world, &format!("{HUB}/app:new")));
         }
         Act::Pass

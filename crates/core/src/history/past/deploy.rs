@@ -102,6 +102,11 @@ impl<'a> Deploy<'a> {
         self.images().is_some() || !self.edits.is_empty()
     }
 
+    /// Returns whether it gave the service another revision, or left no trace that says otherwise.
+    pub(in crate::history) fn is_new_revision(&self) -> bool {
+        self.replaces_tasks() || self.rollback.is_some() || self.replaced.is_none()
+    }
+
     pub(in crate::history) fn may_be_restart(&self) -> bool {
         self.traces == [Trace::RolloutEvent] && self.edits.is_empty()
     }

@@ -11,6 +11,7 @@ pub(super) mod tests;
 use copies::RevisionCopy;
 pub(crate) use deploy::{Deploy, RollbackBy};
 pub(super) use deploy::{Source, Template, Trace};
+pub(super) use order::ROUNDING;
 use signs::Signs;
 
 use super::earlier_fields::{fields_after, fields_before};
@@ -124,7 +125,7 @@ impl<'a> Past<'a> {
     /// Returns the rollback that ended a deploy.
     pub(super) fn rollback_of(&self, deploy: &Deploy<'_>) -> Option<&Deploy<'a>> {
         let (next, _) = self.pairs().find(|(_, before)| std::ptr::eq(*before, deploy))?;
-        next.rollback.and(Some(next))
+        (next.rollback.is_some() && next.replaced.is_some()).then_some(next)
     }
 
     /// Returns whether the rollbacks that still stand have replaced an image, so that a change to it takes them back.
@@ -133,7 +134,7 @@ impl<'a> Past<'a> {
             if deploy.is_of_undone_change() || same(deploy.image, before.image) {
                 continue;
             }
-            if deploy.rollback.is_none() {
+            if self.rollback_of(before).is_none() {
                 return false;
             }
             if same(before.image, image) {

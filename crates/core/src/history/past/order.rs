@@ -11,6 +11,8 @@ use crate::time::Time;
 use crate::timeline::limits::WRITE_TOLERANCE;
 
 pub(super) const NEVER: Time = Time(i64::MAX);
+/// By how much an event may seem to precede the write that it tells of.
+pub(in crate::history) const ROUNDING: Duration = Duration::from_millis(500);
 
 /// A deploy while the list is built.
 #[derive(Default)]
@@ -123,9 +125,14 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// Returns the deploy that a rollout which began then belongs to.
-    pub fn find_rollout(&self, at: Time) -> Option<usize> {
-        self.0.iter().position(|entry| entry.deploy.rollout.is_none() && (entry.earliest..=entry.latest).contains(&at))
+    /// Returns the deploy whose rollout began then, in this state.
+    pub fn find_rollout(&self, at: Time, state: &UpdateState) -> Option<usize> {
+        self.0.iter().position(|entry| {
+            let is_by_docker = entry.deploy.rollback == Some(RollbackBy::Docker);
+            let written = entry.earliest.after(WRITE_TOLERANCE).before(ROUNDING);
+            let fits = !is_by_docker || *state == UpdateState::RollbackStarted;
+            fits && entry.deploy.rollout.is_none() && (written..=entry.latest).contains(&at)
+        })
     }
 
     /// Adds the start of a rollout that kept the image.
@@ -224,7 +231,7 @@ impl<'a> Order<'a> {
 fn link<'a>(before: &mut Deploy<'a>, deploy: &mut Deploy<'a>, copies: &[RevisionCopy<'_>]) {
     let is_dated = deploy.replaced.is_some() || !deploy.traces.is_empty();
     before.until = Some(if is_dated { deploy.at } else { last_sign(before).min(deploy.at) });
-    if deploy.replaced.is_none() && before.tasks().next().is_some() && (is_dated || deploy.tasks().next().is_some()) {
+    if !is_dated && before.tasks().next().is_some() && deploy.tasks().next().is_some() {
         deploy.replaced = Some(before.image);
     }
 

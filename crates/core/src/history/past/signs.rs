@@ -138,7 +138,7 @@ impl<'a> Signs<'a, '_> {
         };
         if let Some(rollback) = rollback.filter(|rollback| rollback.by == RollbackOrigin::Engine) {
             // Docker keeps the start of the update that failed, and no previous spec.
-            deploy.replaced = rollback.image;
+            deploy.replaced = rollback.image.or((!rollback.edits.is_empty()).then(|| service.image()));
             let mut entry = Entry::new(deploy);
             entry.deploy.at = service.update.as_ref()?.completed.or(service.updated)?;
             entry.latest = entry.deploy.at.after(WRITE_TOLERANCE);
@@ -214,7 +214,7 @@ impl<'a> Signs<'a, '_> {
         for event in self.world.remembered_events().iter().filter(|event| event.service == self.service.id) {
             let ServiceEventKind::Rollout(state) = &event.kind else { continue };
             if matches!(state, UpdateState::Updating | UpdateState::RollbackStarted) {
-                current = order.find_rollout(event.at);
+                current = order.find_rollout(event.at, state);
                 if current.is_none() && !self.is_no_deploy(event.at) {
                     current = Some(order.add_rollout(event.at, self.service.image()));
                 }

@@ -114,7 +114,7 @@ impl Standing {
         match self.mode.split(' ').next() {
             // The engine's count leaves out tasks that wait for their restart delay.
             Some("Global") => {
-                let is_open = |task: &&Life| matches!(task.desired, "ready" | "running") && !task.is_over();
+                let is_open = |task: &&Life| task.desired == "ready" || (task.desired == "running" && !task.is_over());
                 self.tasks.iter().filter(is_open).map(|task| &task.slot).collect::<BTreeSet<_>>().len() as u64
             }
             // In these worlds a job runs all its tasks at once.
@@ -140,7 +140,7 @@ impl Standing {
         let mut ended = BTreeMap::new();
         for task in &self.tasks {
             let is_end = task.has_failed() || (self.endless && task.state == "complete");
-            if task.current && is_end && now.saturating_sub(task.since) <= seconds * SECOND {
+            if self.has_revision_of(task) && is_end && now.saturating_sub(task.since) <= seconds * SECOND {
                 *ended.entry(task.slot.as_str()).or_default() += 1;
             }
         }
@@ -150,7 +150,17 @@ impl Standing {
     /// Returns the number of tasks with the present template that ended by themselves, as far as the engine knows them.
     pub(super) fn crashes(&self) -> u64 {
         let is_crash = |task: &&Life| task.state == "failed" || (self.endless && task.state == "complete");
-        self.tasks.iter().filter(|task| task.current).filter(is_crash).count() as u64
+        self.tasks.iter().filter(|task| self.has_revision_of(task)).filter(is_crash).count() as u64
+    }
+
+    /// Another run of a job is no other revision.
+    fn has_revision_of(&self, task: &Life) -> bool {
+        task.current || (self.is_job() && task.image == self.image)
+    }
+
+    /// Returns whether it is a periodic service between its runs, which goes back without proof.
+    pub(super) fn is_idle(&self) -> bool {
+        self.wanted() == 0 && !self.endless
     }
 
     /// Returns whether a slot's tasks end again and again, beyond doubt.
@@ -193,6 +203,8 @@ impl Standing {
             }
             "failing" if self.has_only_crashed(now, Life::lifetime) => true,
             "failing" => (lacks || self.is_job()) && self.tasks.iter().any(|task| task.current && task.has_failed()),
+            // Crashes in several slots are a loop too, until a task of the revision has lasted.
+            "crash-loop" if self.crashes() >= 2 && self.has_only_crashed(now, Life::lifetime) => true,
             "crash-loop" => self.ended(now, 620).values().any(|ends| *ends >= 2),
             // Once is enough while the next task starts.
             "restarting" => self.ended(now, 620).values().any(|ends| *ends >= if lacks { 1 } else { 2 }),

@@ -135,7 +135,7 @@ fn never_came_up(truth: &Truth, view: &Value) -> Vec<String> {
 }
 
 /// Checks the plan of a rollback without a chosen target: it goes to what ran, and says truly where. Only a failing service goes
-/// to its previous spec without proof, or to the image of one that was overwritten, and the plan says so.
+/// to its previous spec without proof, or to the image of one that was overwritten or failed, and the plan says so.
 async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
     let plan = operator.run(&["rollback", service, "--dry-run", "--json"]).await.json();
     let mut wrong = Vec::new();
@@ -148,7 +148,9 @@ async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
             && siblings.clone().any(|other| truth.ran(&other.name, to));
         let is_last_resort = (warned("not-known-to-run") || warned("no-way-back"))
             && unit["reasons"][0].as_str().unwrap().contains("previous spec");
-        let is_image_before = warned("no-way-back") && truth.was_replaced_last(name, to);
+        let is_idle = truth.newest(name).is_some_and(Standing::is_idle);
+        let is_image_before = ((warned("no-way-back") || is_idle) && truth.was_replaced_last(name, to))
+            || (warned("skips-deploy") && warned("not-known-to-run"));
         if !truth.ran(name, to) && !in_sibling && !is_last_resort && !is_image_before {
             wrong.push(format!("rollback {service}: {to} never ran in {name}: {unit}"));
         }

@@ -389,9 +389,11 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         let hint = if is_enabled { "" } else { "`pinnace releases enable` records from now on which ones work" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
+    let is_warned =
+        draft.findings.iter().any(|finding| finding.is(Code::FailedHere) && finding.services.contains(&service.name));
     let (code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {
         Some(RunVerdict::NotKnown) if is_unsaid => (Code::NotKnownToRun, "this revision is not known to have run"),
-        Some(RunVerdict::FailedHere) => (Code::FailedHere, "this revision failed here before"),
+        Some(RunVerdict::FailedHere) if !is_warned => (Code::FailedHere, "this revision failed here before"),
         _ => return,
     };
     let hint = |name: &str| {

@@ -11,7 +11,7 @@ use crate::history::{
     has_own_trouble, is_mended_by_docker, last_resort, revisions,
 };
 use crate::plan::Scope;
-use crate::planner::check::other_causes::copy_is_gone;
+use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::check::planned_update::one_shot;
 use crate::planner::goal::rollback::named_targets::before_change;
 use crate::planner::{Draft, Inputs, about};
@@ -107,6 +107,12 @@ fn try_previous_spec(
         return None;
     }
     let previous = way.revision.as_deref();
+    if previous.is_none() && service.has_new_revision() {
+        // The check of its image warns that it is not known to have run.
+        let message = "the previous spec is passed over, because it failed too";
+        draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
+        return Some((service.clone(), way));
+    }
     let is_rolled_back = previous.is_some_and(|previous| previous.is_rolled_back);
     // Only whoever names one service may mean to undo its rollback.
     if is_rolled_back && *scope == Scope::Group && input.group.kind != GroupKind::Service {
@@ -124,6 +130,7 @@ fn try_previous_spec(
                 + " shows the logs, and "
                 + Hint::revisions(name)
                 + " what it had"
+                + keep_copies(input.world)
         }
     };
     let target = if previous.is_some() {
