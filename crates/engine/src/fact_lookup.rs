@@ -245,7 +245,7 @@ impl Cluster {
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
             FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),
-            FactQuery::ExternalDeploys(group) => seen(self.sightings(group, swarm).await?),
+            FactQuery::ExternalDeploys(group) => Answer::Observed(self.sightings(group, swarm).await?),
             FactQuery::Releases { group, epoch } => {
                 // No change waits for releases that cannot be read.
                 let unread =

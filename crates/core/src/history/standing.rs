@@ -64,7 +64,8 @@ pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Op
         }
 
         // It was replaced before it could have settled.
-        if deploy.tasks().next().is_some() && deploy.until < Some(deploy.at.after(SETTLED)) {
+        let is_brief = deploy.tasks().next().is_some() && deploy.until < Some(deploy.at.after(SETTLED));
+        if is_brief && deploy.rollout != Some(&UpdateState::Completed) {
             continue;
         }
 

@@ -119,7 +119,7 @@ pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -
     if is_in_doubt && service.previous.is_some() && !world.knows_service_events() {
         return FactQuery::EngineEvents.into();
     }
-    let Some(good) = good else { return by_image };
+    let Some(good) = good else { return with_known_failure(by_image, present, &all[1..]) };
 
     let image = &good.editable_fields.image;
     let evidence = of_image(past, image);
@@ -127,8 +127,10 @@ pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -
     let whole = RollbackTarget::from(good);
     match by_image {
         TargetSearch::Found(target) if same(&target.editable_fields.image, image) => {
-            // Without running tasks to keep, the image alone is as good.
-            if !present.has_other_parts(good) && good.running == 0 && evidence.is_good() {
+            // Without running tasks to keep, the image alone is as good, unless it only worked before an edit.
+            let is_unproven_edit = good.verdict == RunVerdict::NotKnown
+                && past.deploys.get(1).is_some_and(|before| !before.edits.is_empty());
+            if !present.has_other_parts(good) && good.running == 0 && evidence.is_good() && !is_unproven_edit {
                 return TargetSearch::Found(target);
             }
             let editable_fields =
@@ -140,6 +142,18 @@ pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -
         TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable => whole.into(),
         other => other,
     }
+}
+
+/// An image that worked with other parts may have failed with those that the service has. That revision is then the real target.
+fn with_known_failure(search: TargetSearch, present: &Revision, earlier: &[Revision]) -> TargetSearch {
+    let TargetSearch::Found(mut target) = search else { return search };
+    if target.revision.is_none() {
+        let mut with_image =
+            earlier.iter().filter(|revision| same(&revision.editable_fields.image, &target.editable_fields.image));
+        let result = with_image.find(|revision| !present.has_other_parts(revision));
+        target.revision = result.filter(|revision| revision.verdict == RunVerdict::FailedHere).cloned().map(Box::new);
+    }
+    TargetSearch::Found(target)
 }
 
 fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
@@ -264,16 +278,17 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
     if let Some(previous) = previous.filter(|previous| previous.verdict != RunVerdict::FailedHere) {
         return Some(previous.into());
     }
-    for (deploy, before) in past.pairs().filter(|(deploy, _)| deploy.is_new_revision()) {
+    let is_paused = |deploy: &Deploy<'_>| deploy.rollout == Some(&UpdateState::Paused);
+    for (deploy, before) in past.pairs().filter(|(deploy, _)| deploy.is_new_revision() || is_paused(deploy)) {
         if deploy.images().is_none() || deploy.rollback.is_some() || same(before.image, service.image()) {
             break;
         }
-        let is_failed_spec = before.is_previous_spec() || before.rollout == Some(&UpdateState::Paused);
         let evidence = of_image(past, before.image);
-        if !is_failed_spec && !evidence.has_failed() && (previous.is_none() || !evidence.was_missing) {
+        // An image that is proven, and was not chosen, has something against it.
+        let is_open = evidence.verdict == RunVerdict::NotKnown || (previous.is_none() && !evidence.has_failed());
+        if is_open && !before.is_previous_spec() && !is_paused(before) {
             return Some(past.image_target(before));
         }
-
         // The image alone would not undo it.
         if !deploy.edits.is_empty() {
             break;

@@ -264,23 +264,26 @@ impl Cluster {
         Ok(world)
     }
 
-    /// Returns the external deploys seen of a group: those in the journal, and those in the local log.
+    /// Returns the external deploys seen of a group: those in the journal, and those in the local log with its events.
     ///
     /// # Errors
     /// Fails if those of the journal cannot be read.
-    pub async fn sightings(&self, group: &GroupKey, swarm: &str) -> Result<Observation, DockerError> {
+    pub async fn sightings(&self, group: &GroupKey, swarm: &str) -> Result<Vec<Observation>, DockerError> {
         let mut sightings = self.journal.sightings(group).await?;
+        let mut seen = Vec::new();
         let mut known_here = BTreeSet::new();
         if let Some(log) = self.local_log(swarm) {
             match log.load().await {
                 Ok(loaded) => {
                     known_here = local_log::known_images(&loaded.events, group);
+                    seen.push(Observation::Events(local_log::external_events(&loaded.events)));
                     sightings.extend(local_log::sightings(&loaded.events).remove(group).unwrap_or_default());
                 }
                 Err(error) => tracing::warn!(%error, "what was seen from here is left out"),
             }
         }
-        Ok(Observation::Sightings { group: group.clone(), sightings, known_here })
+        seen.push(Observation::Sightings { group: group.clone(), sightings, known_here });
+        Ok(seen)
     }
 }
 

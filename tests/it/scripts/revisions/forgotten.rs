@@ -86,3 +86,33 @@ async fn the_handover_has_each_deploy_once_also_after_its_rollback() {
         assert!(matches!(deploys[..], [only] if only.contains("1.1.0 (was 1.0.0); environment (A)")), "{changed:#?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_worked_only_before_a_bad_variable_is_not_restored_unasked() {
+    let swarm = swarm_of(&["web"], 1, "");
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "web", "--pin", "1.1.0"]).await.exit(0);
+    meddle(&swarm, "web", crash);
+    pass(120).await;
+    deploy(&swarm, "web", "1.2.0", |_| ());
+    pass(120).await;
+    says(&roll_back(&operator, &["web"]).await.exit(3), "this revision failed here before");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_only_this_machine_remembers_can_be_named() {
+    let swarm = swarm_of(&["web"], 1, "");
+    let operator = swarm.at("node-1");
+    for tag in ["1.1.0", "crash", "1.2.0"] {
+        deploy(&swarm, "web", tag, crash);
+        pass(120).await;
+        operator.run(&["history", "web"]).await.exit(0);
+    }
+    for replicas in (0..300).map(|count| 1 + count % 2) {
+        meddle(&swarm, "web", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(replicas));
+    }
+    let image = swarm.image("app:1.0.0").1;
+    let args = ["rollback", "web", "--dry-run", "--to", &image];
+    says(&swarm.at("node-2").run(&args).await, "it names no earlier image");
+    says(&operator.run(&args).await, "Roll back web to app:1.0.0");
+}

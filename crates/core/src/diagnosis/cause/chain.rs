@@ -168,7 +168,7 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
             let is_repair = was_failing(world, &timeline, deploy.at);
             // To undo a repair would bring back what failed.
             let remedy = (!is_repair && service.rollback().is_none()).then_some(RootRemedy::RollBack);
-            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(deploy), at) })
+            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
     }

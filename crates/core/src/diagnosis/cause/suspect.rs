@@ -173,7 +173,7 @@ impl<'a> UsedService<'a> {
 }
 
 pub(super) enum Event<'a> {
-    Changed(Deploy<'a>),
+    Changed(Box<Deploy<'a>>),
     Restarted,
     /// It started anew during the trouble, which that may have ended.
     Returned,
@@ -200,7 +200,7 @@ mod tests {
         let used = |event, fails_others, link| {
             Suspect::new(Cause::Service(UsedService { fails_others, ..UsedService::new("db", event, None) }), link)
         };
-        let changed = |fails_others| used(Event::Changed(Deploy::default()), fails_others, Link::Named);
+        let changed = |fails_others| used(Event::Changed(Box::default()), fails_others, Link::Named);
         let node = crate::sample::node("a");
         let from_start = || deploy(Link::FailedFromFirstTask);
         for (mut suspects, expected) in [

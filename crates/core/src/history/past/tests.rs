@@ -48,7 +48,7 @@ pub fn story(told: &str) -> HistorySample {
             "ran" => tasks
                 .push(Task { exit_code: Some(0), ..sample.task(&image, "a", TaskState::Shutdown, hours, hours - 5) }),
             "crashed" => {
-                tasks.push(Task { exit_code: Some(1), ..sample.task(&image, "a", TaskState::Failed, hours, hours) })
+                tasks.push(Task { exit_code: Some(1), ..sample.task(&image, "a", TaskState::Failed, hours, hours) });
             }
             state @ ("paused" | "completed" | "updating") => {
                 let mut kinds = vec![

@@ -301,11 +301,10 @@ impl Facts {
     pub fn forget_tags(&mut self) {
         self.exhausted.clear();
         self.entries.retain(|query, entry| match (query.expiry(), &entry.answer) {
-            (Expiry::WithWorld, _) => false,
+            (Expiry::WithWorld, _) | (Expiry::AtRefresh | Expiry::AtNextPlan, Some(_)) => false,
             (Expiry::AfterPause, _) | (_, None) => true,
             (Expiry::Never, Some(FactUpdate::Signature(_, fact))) => matches!(fact.known(), Some(Ok(_))),
             (Expiry::Never, Some(answer)) => answer.status() == Status::Known,
-            (Expiry::AtRefresh | Expiry::AtNextPlan, Some(_)) => false,
         });
     }
 

@@ -421,7 +421,7 @@ fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effec
     let change = entry.ticket.change.clone();
     match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(&without_spec_hashes(record)).ok()) {
         Some(record) => {
-            copy_named(model, &record, &format!("the record of change {}", entry.ticket.name()), "", effects)
+            copy_named(model, &record, &format!("the record of change {}", entry.ticket.name()), "", effects);
         }
         None => copy(model, &change, effects),
     }
