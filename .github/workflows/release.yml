@@ -1,4 +1,4 @@
-# A tag `v1.2.3` becomes a draft of a release; docs/releasing.md says what is left to do.
+# A tag `v1.2.3` becomes a draft of a release; docs/development/releasing.md says what is left to do.
 name: release
 on:
   push:
