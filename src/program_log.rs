@@ -21,7 +21,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::background_writer::BackgroundWriter;
-use crate::out::Out;
+use crate::out::Printer;
 
 /// The size at which a log file is renamed and a new one begun.
 const LARGEST: u64 = 10_000_000;
@@ -88,7 +88,7 @@ pub fn report_to(send: impl Fn(Msg) -> bool + Send + 'static) {
 fn report(text: String) {
     let mut trouble = TROUBLE.lock().unwrap_or_else(PoisonError::into_inner);
     if !trouble.console.as_ref().is_some_and(|send| send(notice(&text))) {
-        Out::Standard.warn(&text, "");
+        Printer::default().warn(&text, "");
     }
     trouble.text = Some(text);
 }

@@ -4,6 +4,7 @@ mod deploy;
 mod releases;
 mod top;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
@@ -13,14 +14,18 @@ use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
 use pinnace_core::planner::GUESSES;
 use pinnace_core::swarm::Probe;
 use pinnace_core::swarm::logs::parse_seconds;
+use pinnace_core::text::invocation::Invocation;
+use pinnace_core::text::passwords::without_logins;
+use pinnace_core::text::sanitize::quoted_path;
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 pub use top::TopArgs;
 
 use super::{help, spellings};
+use crate::out::{Out, Stream};
 
 /// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
-#[command(version = env!("PINNACE_VERSION"), about, max_term_width = 100, after_help = help::ALL)]
+#[command(version = env!("PINNACE_VERSION"), about, after_help = help::ALL)]
 pub struct Args {
     #[command(flatten)]
     pub common: CommonArgs,
@@ -30,7 +35,13 @@ pub struct Args {
     /// The verb; without one the console opens.
     #[command(subcommand)]
     pub verb: Option<Verb>,
+    /// The options that the verb lacks, each with a verb that has it.
+    #[arg(skip)]
+    pub foreign_flags: BTreeMap<String, String>,
 }
+
+/// Holds the cluster that an option of `docker` has named, in `docker pinnace`.
+pub const NAMED_CLUSTER: &str = "PINNACE_DOCKER_CLUSTER";
 
 /// The verbs that do not use all the flags of [`CommonArgs`], with the flags that their help leaves out.
 const UNUSED: [(&str, &[&str]); 8] = [
@@ -47,7 +58,12 @@ const UNUSED: [(&str, &[&str]); 8] = [
 impl Args {
     /// Returns the command line, where each verb's help shows only the flags that the verb uses.
     pub fn command_line() -> Command {
-        let command = help::grouped(Self::command());
+        Self::command_line_in(None)
+    }
+
+    /// Its help fits a terminal of so many columns.
+    fn command_line_in(columns: Option<usize>) -> Command {
+        let command = help::laid_out(Self::command(), columns);
         let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
         UNUSED.iter().fold(command, |command, (verb, unused)| {
             // A flag that a verb has itself is not taken over from the global ones.
@@ -61,13 +77,31 @@ impl Args {
     ///
     /// # Errors
     /// If the command line is invalid, or asks for help or the version.
-    pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Self, clap::Error> {
-        let mut command = Self::command_line();
+    pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>, out: &Out) -> Result<Self, clap::Error> {
+        let mut command = Self::command_line_in(out.medium(Stream::Output).columns);
         let args = spellings::translate(&command, args.into_iter().collect())
             .map_err(|advice| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, advice))?;
         let matches = command.try_get_matches_from_mut(args)?;
-        Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+        let args = Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+        Ok(Self { foreign_flags: foreign_flags(&command, matches.subcommand_name().unwrap_or_default()), ..args })
     }
+}
+
+fn foreign_flags(command: &Command, typed: &str) -> BTreeMap<String, String> {
+    let flags_of = |verb: &str| -> Vec<String> {
+        let Some(verb) = command.find_subcommand(verb) else { return Vec::new() };
+        let args = verb.get_arguments().chain(verb.get_subcommands().flat_map(Command::get_arguments));
+        let names = args.flat_map(|arg| arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default()));
+        names.map(|name| format!("--{name}")).collect()
+    };
+    let own = flags_of(typed);
+    let mut foreign = BTreeMap::new();
+    for verb in ["apply", "rollback", "deploy"] {
+        for flag in flags_of(verb).into_iter().filter(|flag| !own.contains(flag)) {
+            foreign.entry(flag).or_insert_with(|| verb.to_owned());
+        }
+    }
+    foreign
 }
 
 /// Refuses a blank value, which is what an unset variable of a script leaves. It would clear a pin, or be the beginning of any id.
@@ -158,7 +192,7 @@ pub struct SurveyArgs {
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub struct PlanArgs {
     /// Send your registry credentials with the update; they replace those stored in the services
-    #[arg(long, conflicts_with = "keep_credentials")]
+    #[arg(long, alias = "with-registry-auth", conflicts_with = "keep_credentials")]
     pub send_credentials: bool,
     /// Keep the credentials stored in the services, even if a service moves to another registry
     #[arg(long)]
@@ -492,7 +526,7 @@ pub enum Verb {
     /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
     #[command(after_help = help::WAIT)]
     Wait(WaitArgs),
-    /// Change variables, limits or constraints of a service
+    /// Change variables, limits, constraints or the registry login of a service
     #[command(after_help = help::SET)]
     Set(SetArgs),
     /// Roll back to what worked before
@@ -539,10 +573,10 @@ pub enum Verb {
     /// Set the number of replicas of services
     #[command(after_help = help::SCALE)]
     Scale(ScaleArgs),
-    /// Resume, roll back or close an unfinished change
+    /// Resume, roll back or close an unfinished change, or finish a paused update
     #[command(after_help = help::RESUME)]
     Resume {
-        /// Name of the change, such as shop#3, or its id
+        /// Name of the change, such as shop#3, or its id; or a service whose update Docker has paused
         #[arg(value_parser = not_blank)]
         change: String,
         /// Choice; without one the choices are printed
@@ -670,6 +704,26 @@ pub struct CommonArgs {
 }
 
 impl CommonArgs {
+    /// Returns what a printed command has to repeat. `chosen` is one of several clusters that the command line names.
+    pub fn invocation(&self, chosen: Option<&str>) -> Invocation {
+        let mut invocation = match (chosen, &self.host, &self.context[..]) {
+            (Some(name), ..) => Invocation::of_cluster(name),
+            (None, Some(host), _) => Invocation::with_option("--host", &without_logins(host)),
+            (None, None, [name]) => Invocation::with_option("--context", name),
+            _ => std::env::var(NAMED_CLUSTER).map(|name| Invocation::of_cluster(&name)).unwrap_or_default(),
+        };
+        // The file may define the cluster of that name.
+        if let Some(file) = &self.config
+            && invocation.options.iter().any(|option| option.starts_with("--context"))
+        {
+            invocation.options.push(format!("--config {}", quoted_path(file)));
+        }
+        if self.journal == Some(JournalStoreArg::Disk) {
+            invocation.use_local_journal();
+        }
+        invocation
+    }
+
     /// Returns whether the command line asks for several clusters.
     pub fn names_several(&self) -> bool {
         self.all || self.context.len() > 1

@@ -8,6 +8,7 @@ use std::process::Command;
 
 use clap::Parser;
 
+use super::args::NAMED_CLUSTER;
 use super::{Exit, Failure, Out, usage};
 
 /// The flags of `docker` itself.
@@ -59,7 +60,7 @@ pub(super) fn answer() -> Option<Exit> {
         Ok(mut command) => usage(format!("cannot start: {}", command.exec()), "run `pinnace` without `docker`"),
         Err(failure) => failure,
     };
-    Some(failure.report(&Out::Standard))
+    Some(failure.report(&Out::Standard.into()))
 }
 
 fn command(args: &[OsString]) -> Result<Command, Failure> {
@@ -91,6 +92,7 @@ fn command(args: &[OsString]) -> Result<Command, Failure> {
             command.env_remove("DOCKER_HOST");
         }
     }
+    command.envs(docker.host.as_ref().or(docker.context.as_ref()).map(|cluster| (NAMED_CLUSTER, cluster)));
     command.envs(docker.host.map(|host| ("DOCKER_HOST", host))).envs(docker.config.map(|path| ("DOCKER_CONFIG", path)));
     let tls = docker.tlsverify.map(|_| true).or(docker.tls);
     for (variable, flag) in [("DOCKER_TLS", tls), ("DOCKER_TLS_VERIFY", docker.tlsverify)] {

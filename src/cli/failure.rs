@@ -2,11 +2,12 @@
 
 use std::process::ExitCode;
 
+use pinnace_core::report::outcome::Verdict;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_engine::docker::DockerError;
 use pinnace_engine::execute::StartRefusal;
 
-use crate::out::Out;
+use crate::out::Printer;
 
 /// The result of a verb; the number is the exit code of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +36,18 @@ impl From<Exit> for ExitCode {
     }
 }
 
+impl From<Verdict> for Exit {
+    fn from(verdict: Verdict) -> Self {
+        match verdict {
+            Verdict::Done | Verdict::Undone => Self::Done,
+            Verdict::Failed => Self::Trouble,
+            Verdict::TooEarly | Verdict::NeedsAttention | Verdict::Partial | Verdict::Held | Verdict::Unfinished => {
+                Self::Partial
+            }
+        }
+    }
+}
+
 /// The failure of a verb.
 #[derive(Debug)]
 pub struct Failure {
@@ -48,7 +61,7 @@ pub struct Failure {
 
 impl Failure {
     /// Prints the failure to the error stream, and returns its exit code.
-    pub(super) fn report(self, out: &Out) -> Exit {
+    pub(super) fn report(self, out: &Printer) -> Exit {
         out.failure(&self.message, &self.hint);
         self.exit
     }

@@ -14,22 +14,64 @@ const PURPOSES: [(&str, &[&str]); 7] = [
     ("Try it without Docker", &["demo", "sim"]),
 ];
 
+/// The widest that help is on a terminal.
+const WIDEST: usize = 100;
+
+/// `-h` leaves out the options under these headings, except for the common ones.
+const RARE_HEADINGS: [&str; 3] = ["Plan", "Apply", "Connection"];
+const COMMON_OPTIONS: [&str; 5] = ["ack", "reason", "context", "host", "verbose"];
+
+/// Lays the help out for a terminal of so many columns, or in whole lines.
+pub(super) fn laid_out(command: Command, columns: Option<usize>) -> Command {
+    let columns = columns.map(|columns| columns.min(WIDEST));
+    fitted(grouped(command, columns), columns).term_width(columns.unwrap_or(0))
+}
+
 /// Lists the verbs under headings, which clap has only for options.
-pub(super) fn grouped(command: Command) -> Command {
+fn grouped(command: Command, columns: Option<usize>) -> Command {
+    const NAME: usize = 15;
     let (heading, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
     for (purpose, names) in PURPOSES {
         let _ = writeln!(template, "\n{heading}{purpose}:{heading:#}");
         for verb in names.iter().filter_map(|name| command.find_subcommand(name)) {
-            let _ = writeln!(
-                template,
-                "  {literal}{:<11}{literal:#}  {}",
-                verb.get_name(),
-                verb.get_about().unwrap_or_default()
-            );
+            let about = hanging(&verb.get_about().unwrap_or_default().to_string(), NAME, columns);
+            let _ = writeln!(template, "  {literal}{:<11}{literal:#}  {about}", verb.get_name());
         }
     }
     command.help_template(format!("{template}\n{heading}Options:{heading:#}\n{{options}}{{after-help}}"))
+}
+
+/// Shortens `-h`, and fits the examples, of a command and all below it.
+fn fitted(command: Command, columns: Option<usize>) -> Command {
+    let mut command = command.mut_args(|arg| {
+        let is_rare = arg.get_help_heading().is_some_and(|heading| RARE_HEADINGS.contains(&heading))
+            && !arg.get_long().is_some_and(|name| COMMON_OPTIONS.contains(&name));
+        arg.hide_short_help(is_rare)
+    });
+    if let (Some(examples), Some(columns)) = (command.get_after_help().map(ToString::to_string), columns) {
+        command = command.after_help(stacked(&examples, columns));
+    }
+    command.mut_subcommands(|verb| fitted(verb, columns))
+}
+
+/// If an example is too wide, each gets its explanation below it.
+fn stacked(examples: &str, columns: usize) -> String {
+    const BELOW: usize = 6;
+    if examples.lines().all(|line| line.chars().count() <= columns) {
+        return examples.to_owned();
+    }
+    let stack = |line: &str| match line.strip_prefix("  ").and_then(|example| example.split_once("  ")) {
+        Some((example, text)) => format!("  {example}\n{:BELOW$}{}", "", hanging(text.trim(), BELOW, Some(columns))),
+        None => line.to_owned(),
+    };
+    examples.lines().map(stack).collect::<Vec<_>>().join("\n")
+}
+
+/// Wraps a text that begins in the column `indent`.
+fn hanging(text: &str, indent: usize, columns: Option<usize>) -> String {
+    let Some(columns) = columns else { return text.to_owned() };
+    textwrap::wrap(text, columns.saturating_sub(indent).max(1)).join(&format!("\n{:indent$}", ""))
 }
 
 /// The examples under the help without a verb.
@@ -220,8 +262,12 @@ mod tests {
 
     #[test]
     fn earlier_spellings_are_taken_and_not_shown() {
-        let read =
-            |line: &str| format!("{:?}", Args::read(format!("pinnace {line}").split(' ').map(Into::into)).unwrap());
+        let read = |line: &str| {
+            format!(
+                "{:?}",
+                Args::read(format!("pinnace {line}").split(' ').map(Into::into), &crate::cli::Out::Standard).unwrap()
+            )
+        };
         for (earlier, now) in [
             ("rollback a --unchecked", "rollback a --unverified"),
             ("apply a.plan --unchecked", "apply a.plan --unverified"),
@@ -235,8 +281,30 @@ mod tests {
         ] {
             assert_eq!(read(earlier), read(now));
         }
-        let help = Args::read(["pinnace", "resume", "--help"].map(Into::into)).unwrap_err().to_string();
+        let help = Args::read(
+            ["pinnace", "resume", "--help"].map(Into::into),
+            &crate::cli::Out::Transcript(crate::cli::Transcript::pipe()),
+        )
+        .unwrap_err()
+        .to_string();
         assert!(["--unchecked", "--put-back", "--leave", "go-on"].iter().all(|word| !help.contains(word)), "{help}");
+    }
+
+    #[test]
+    fn help_fits_a_terminal_and_its_short_form_has_the_common_options() {
+        let help = |line: &str| {
+            let terminal = crate::cli::Out::Transcript(crate::cli::Transcript::terminal(80));
+            Args::read(format!("pinnace {line}").split(' ').map(Into::into), &terminal).unwrap_err().to_string()
+        };
+        let command = Args::command_line();
+        let verbs = command.get_subcommands().map(|verb| format!("{} --help", verb.get_name()));
+        for line in verbs.chain(["--help", "node drain -h"].map(str::to_owned)) {
+            let text = help(&line);
+            assert!(text.contains("Usage:") && text.lines().all(|row| row.chars().count() <= 80), "{text}");
+        }
+        let short = help("rollback -h");
+        assert!(["--to", "--dry-run", "--ack", "--context"].iter().all(|flag| short.contains(flag)), "{short}");
+        assert!(!short.contains("--stuck") && help("rollback --help").contains("--stuck"), "{short}");
     }
 
     #[test]

@@ -37,11 +37,12 @@ use images::{image_search, inspect};
 use live::{logs, show_pins, status, why};
 use past::{events, history, journal, record};
 use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, RollbackOptions};
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::world::World;
 use tools::{completion, config, demo, replay, sim};
 
 use crate::console::ConsoleSetup;
-use crate::out::standard_output;
+use crate::out::{Printer, standard_output};
 use crate::program_log::ProgramLog;
 
 pub use connect::clusters::TestContext;
@@ -56,9 +57,9 @@ pub fn run() -> ExitCode {
     }
     docker_cancel::watch();
     completion::complete();
-    let args = match Args::read(std::env::args_os()) {
+    let args = match Args::read(std::env::args_os(), &Out::Standard) {
         Ok(args) => args,
-        Err(error) if error.use_stderr() => return usage_error::report(&error, &Out::Standard).into(),
+        Err(error) if error.use_stderr() => return usage_error::report(&error, &Out::Standard.into()).into(),
         Err(help) => {
             standard_output::write_help(&help);
             return with_output(Exit::Done, &Out::Standard).into();
@@ -93,9 +94,9 @@ pub async fn run_on(args: &[&str], out: Out, given: TestContext) -> Exit {
 
 /// Runs a verb like [`run_on`], on several swarms with their names.
 pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestContext)>) -> Exit {
-    match Args::read(args.iter().map(Into::into)) {
+    match Args::read(args.iter().map(Into::into), &out) {
         Ok(args) => run_and_report(args, out, given).await,
-        Err(error) if error.use_stderr() => usage_error::report(&error, &out),
+        Err(error) if error.use_stderr() => usage_error::report(&error, &out.into()),
         Err(help) => {
             out.note(&help.to_string());
             Exit::Usage
@@ -105,7 +106,7 @@ pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestCon
 
 /// Checks a command line without running it; the first of `args` is the program's name.
 pub fn check_arguments(args: &[&str]) -> Result<(), String> {
-    match Args::read(args.iter().map(Into::into)) {
+    match Args::read(args.iter().map(Into::into), &Out::Standard) {
         Err(error) if error.use_stderr() => Err(error.to_string()),
         _ => Ok(()),
     }
@@ -114,7 +115,9 @@ pub fn check_arguments(args: &[&str]) -> Result<(), String> {
 /// Runs a verb and prints its failure.
 async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>) -> Exit {
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
-    let cli = CliContext { common: args.common, out, given, choice: None };
+    let invocation = Invocation { foreign_flags: args.foreign_flags, ..args.common.invocation(None) };
+    let cli =
+        CliContext { common: args.common, out: Printer { out, invocation: invocation.into() }, given, choice: None };
     let chosen = args.verb.unwrap_or(Verb::Console(args.console));
     // The log has the name of the verb, and none of its arguments.
     let name: String = format!("{chosen:?}").chars().take_while(|character| character.is_alphanumeric()).collect();

@@ -2,6 +2,7 @@
 //! delays no other; a cluster without an answer is named.
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 use serde_json::Value;
@@ -10,6 +11,7 @@ use super::args::{JournalVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
+use crate::out::Printer;
 use crate::out::{Document, Medium, Stream, Tone, Transcript};
 
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
@@ -65,7 +67,7 @@ impl ClusterAnswer {
         self.done.as_ref().map_or_else(|failure| failure.exit, |exit| *exit)
     }
 
-    fn print(&self, out: &Out) {
+    fn print(&self, out: &Printer) {
         let name = clean(&self.cluster);
         let mut document = Document::default();
         let title = Tone::Strong.of(format!("cluster {name}"));
@@ -158,8 +160,11 @@ pub async fn run_on_one(
     one: &Verb,
 ) -> Option<Result<Exit, Failure>> {
     let is_unnamed = choice.is_unnamed;
-    let own = CliContext { choice: Some(choice), out, ..cli.clone() };
+    let foreign_flags = cli.out.invocation.foreign_flags.clone();
+    let invocation = Invocation { foreign_flags, ..cli.common.invocation(Some(&choice.name)) };
+    let own = CliContext { choice: Some(choice), out: Printer { out, invocation: invocation.into() }, ..cli.clone() };
     let done = verb(&own, one.clone()).await;
+    let done = done.map_err(|failure| Failure { hint: own.out.invocation.sentence(&failure.hint), ..failure });
     let is_left_out = is_unnamed && done.is_err() && is_outside_swarms(&own).await;
     (!is_left_out).then_some(done)
 }

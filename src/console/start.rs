@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use colorchoice::ColorChoice;
 use pinnace_core::finding::Severity;
+use pinnace_core::text::command::Command;
 use pinnace_core::world::World;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
@@ -185,7 +186,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
         }
     };
     if let Some(path) = parts.record {
-        note(&format!("play the recording with `pinnace replay {}`", pinnace_core::text::sanitize::quoted_path(&path)));
+        note(&format!("play the recording with {}", Command::Replay(path)));
     }
     let left = LeftChanges::of(&state);
     left.awaited(&state).iter().for_each(|line| note(line));

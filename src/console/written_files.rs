@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use pinnace_core::finding::Severity;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};
 use pinnace_tui::msg::Msg;
@@ -31,8 +32,7 @@ impl EffectRunner {
         self.handle.spawn_blocking(move || {
             inbox.send(match save(state, "plans", &format!("{name}.json"), &text) {
                 Ok(path) => {
-                    let hint =
-                        format!("apply it with `pinnace apply {}`", pinnace_core::text::sanitize::quoted_path(&path));
+                    let hint = format!("apply it with {}", Command::ApplyFile(path.clone()));
                     notice(Severity::Info, format!("plan saved to {}", path.display()), hint)
                 }
                 Err(error) => notice(Severity::Warning, format!("cannot save the plan: {error}"), String::new()),

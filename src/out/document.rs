@@ -2,9 +2,11 @@
 
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::report::inspect::{LineTone, Section};
+use pinnace_core::text::invocation::Invocation;
 
 use super::text::hanging;
 use super::{Table, Text, Tone};
+use pinnace_core::text::command::Command;
 
 #[derive(Clone, Debug)]
 enum Block {
@@ -51,6 +53,12 @@ impl Document {
         }
     }
 
+    /// Offers a command, with what it does below it.
+    pub fn choice(&mut self, command: &Command, effect: &str) {
+        self.paragraph("", Tone::Command.of(command.line()));
+        self.paragraph("    ", effect);
+    }
+
     pub fn table(&mut self, table: Table) {
         if !table.is_empty() {
             self.0.push(Block::Table(table));
@@ -92,6 +100,19 @@ impl Document {
             table.row([Text::from(&line.key), tone.of(&*line.text)]);
         }
         self.table(table);
+    }
+
+    /// Adds the cluster to each command.
+    pub(super) fn completed(&self, invocation: &Invocation) -> Self {
+        let mut document = self.clone();
+        for block in &mut document.0 {
+            match block {
+                Block::Gap => {}
+                Block::Paragraph { text, .. } => text.complete(invocation),
+                Block::Table(table) => table.complete(invocation),
+            }
+        }
+        document
     }
 
     /// Lays it out in so many cells, or in whole lines.

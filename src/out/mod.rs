@@ -2,6 +2,7 @@
 
 mod document;
 mod medium;
+mod printer;
 pub(crate) mod standard_output;
 mod table;
 mod text;
@@ -16,10 +17,10 @@ use pinnace_core::finding::Finding;
 use pinnace_core::reference::digest_of;
 use pinnace_core::report::inspect::Section;
 use pinnace_core::swarm::Naming;
-use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
+pub(crate) use printer::Printer;
 use serde::Serialize;
 pub(crate) use table::{Fit, Table};
 pub(crate) use text::{Text, Tone};
@@ -108,15 +109,6 @@ impl Out {
         !matches!(self, Self::Standard) || standard_output::is_open()
     }
 
-    /// Like [`Out::stream_line`], but a terminal gets a paragraph in place of the line.
-    pub(crate) fn stream_entry(&self, at: Option<Time>, line: &str, lead: Text, text: Text) -> bool {
-        if self.medium(Stream::Output).columns.is_none() {
-            return self.stream_line(at, line);
-        }
-        self.compose(Stream::Output, |document| document.paragraph(lead, text));
-        standard_output::is_open()
-    }
-
     /// Prints a value as JSON on one line of a stream, like [`Out::stream_line`].
     pub fn json_line(&self, at: Option<Time>, value: &impl Serialize) -> bool {
         let text = match self {
@@ -140,56 +132,29 @@ impl Out {
         self.write(Stream::Error, &format!("{text}\n"));
     }
 
-    pub(crate) fn print_to(&self, stream: Stream, document: &Document) {
-        let medium = self.medium(stream);
-        let lines = document.lines(medium.columns);
-        let text: String = lines.iter().map(|line| line.render(medium.has_colour) + "\n").collect();
-        if !text.is_empty() {
-            self.write(stream, &text);
-        }
-    }
-
-    pub(crate) fn print(&self, document: &Document) {
-        self.print_to(Stream::Output, document);
-    }
-
-    fn compose(&self, stream: Stream, add: impl FnOnce(&mut Document)) {
-        let mut document = Document::default();
-        add(&mut document);
-        self.print_to(stream, &document);
-    }
-
-    pub(crate) fn say(&self, text: &str) {
-        self.compose(Stream::Output, |document| document.say(text));
-    }
-
-    /// Says that all is well, or that something was done.
-    pub(crate) fn success(&self, text: &str) {
-        self.compose(Stream::Output, |document| document.paragraph(Tone::Good.of("✓ "), Tone::Plain.prose(text)));
-    }
-
-    /// Says something beside the result, on the error stream.
-    pub(crate) fn remark(&self, text: &str) {
-        self.compose(Stream::Error, |document| document.say(text));
-    }
-
-    /// The hint may be empty.
-    pub(crate) fn warn(&self, message: &str, hint: &str) {
-        self.compose(Stream::Error, |document| document.warning(message));
-        self.hint(hint);
-    }
-
-    pub(crate) fn hint(&self, text: &str) {
-        self.compose(Stream::Error, |document| document.hint(0, text));
-    }
-
     /// Prints an error message and its hint to the error stream, and logs them. They may quote any argument.
     pub fn failure(&self, message: &str, hint: &str) {
-        let message = &without_logins(message);
-        let hint = &without_logins(hint);
-        tracing::error!("{message}; hint: {hint}");
-        self.compose(Stream::Error, |document| document.error(message));
-        self.hint(hint);
+        Printer::from(self.clone()).failure(message, hint);
+    }
+
+    /// Prints a value as JSON, with all control and format characters escaped.
+    pub fn json(&self, value: &impl Serialize) {
+        Printer::from(self.clone()).json(value);
+    }
+
+    /// Prints rows in columns, without headings.
+    pub fn table(&self, rows: &[Vec<String>]) {
+        Printer::from(self.clone()).table(rows);
+    }
+
+    /// Prints findings in their order, each with its hint.
+    pub fn findings(&self, findings: &[Finding]) {
+        Printer::from(self.clone()).findings(findings);
+    }
+
+    /// Prints sections, each with a title and two columns.
+    pub fn sections(&self, sections: &[Section]) {
+        Printer::from(self.clone()).sections(sections);
     }
 
     /// Sets what follows apart on a terminal.
@@ -205,39 +170,6 @@ impl Out {
         if let Some(columns) = medium.columns.filter(|_| medium.is_live) {
             self.write(Stream::Output, &format!("{CLEAR}{}\r", text.cut(columns - 1).render(medium.has_colour)));
         }
-    }
-
-    /// Prints a value as JSON, with all control and format characters escaped.
-    pub fn json(&self, value: &impl Serialize) {
-        match serde_json::to_string_pretty(value) {
-            Ok(text) => self.line(&sanitize::json(&text)),
-            Err(error) => self.failure(&format!("cannot write JSON: {error}"), ""),
-        }
-    }
-
-    /// Prints rows in columns, without headings.
-    pub fn table(&self, rows: &[Vec<String>]) {
-        let mut columns = vec![("", Fit::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
-        columns.push(("", Fit::Wrap));
-        let mut table = Table::new(0, &columns);
-        for row in rows {
-            table.row(row);
-        }
-        self.print_table(table);
-    }
-
-    pub(crate) fn print_table(&self, table: Table) {
-        self.compose(Stream::Output, |document| document.table(table));
-    }
-
-    /// Prints findings in their order, each with its hint.
-    pub fn findings(&self, findings: &[Finding]) {
-        self.compose(Stream::Output, |document| findings.iter().for_each(|finding| document.finding(0, finding)));
-    }
-
-    /// Prints sections, each with a title and two columns.
-    pub fn sections(&self, sections: &[Section]) {
-        self.compose(Stream::Output, |document| sections.iter().for_each(|section| document.section(section)));
     }
 
     /// Returns an image for a table: its name and tag on a terminal, else all but most of its digest.

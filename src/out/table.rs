@@ -2,6 +2,7 @@
 
 use super::text::hanging;
 use super::{Text, Tone};
+use pinnace_core::text::invocation::Invocation;
 
 const GAP: usize = 2;
 /// The fewest cells to which a column is cut.
@@ -70,6 +71,15 @@ impl Table {
     /// Adds a line across the table, from the left edge. Its text is wrapped after `lead`.
     pub fn line(&mut self, lead: impl Into<Text>, text: Text) {
         self.rows.push(Row::Line { lead: lead.into(), text });
+    }
+
+    pub(super) fn complete(&mut self, invocation: &Invocation) {
+        for row in &mut self.rows {
+            match row {
+                Row::Cells(cells) => cells.iter_mut().for_each(|cell| cell.complete(invocation)),
+                Row::Line { text, .. } => text.complete(invocation),
+            }
+        }
     }
 
     /// Adds a remark on the last row.

@@ -3,6 +3,7 @@
 use std::ops::Add;
 
 use anstyle::{AnsiColor, Style};
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_tui::wrap::{end, middle, width};
 use textwrap::core::Fragment;
@@ -101,6 +102,15 @@ impl Text {
 
     pub fn is_empty(&self) -> bool {
         self.0.iter().all(|span| span.text.is_empty())
+    }
+
+    /// Adds the cluster to what can be typed.
+    pub(super) fn complete(&mut self, invocation: &Invocation) {
+        for span in self.0.iter_mut().filter(|span| span.tone == Tone::Command) {
+            let is_quoted = span.text.starts_with('`');
+            span.text =
+                clean(&if is_quoted { invocation.sentence(&span.text) } else { invocation.complete(&span.text) });
+        }
     }
 
     pub(super) fn blank(cells: usize) -> Self {

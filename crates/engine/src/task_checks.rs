@@ -145,7 +145,9 @@ impl Cluster {
             last_lines.get_or_insert(lines.into_iter().next().unwrap_or_default());
             (side.logs, side.answers) = (counts, answers);
         }
-        Some(Comparison::of(&sides, step, last_lines.unwrap_or_default()))
+        let lines = revision.masked(&last_lines.unwrap_or_default());
+        let lines = lines.iter().map(|line| clean(line).chars().take(WIDEST).collect()).collect();
+        Some(Comparison::of(&sides, step, lines))
     }
 
     /// Counts the lines of a task since a time, and returns the last ones.
@@ -160,7 +162,7 @@ impl Cluster {
                 count.errors += u32::from(piece.source != LogOrigin::Out);
             }
             last.drain(..last.len().saturating_sub(LAST - 1));
-            last.push(clean(&String::from_utf8_lossy(&piece.text)).chars().take(WIDEST).collect());
+            last.push(String::from_utf8_lossy(&piece.text).into_owned());
         }
         count.span = now.since(first.filter(|_| count.lines >= TAIL).unwrap_or(since));
         Some((count, last))

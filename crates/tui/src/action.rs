@@ -36,6 +36,7 @@ actions! {
     AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a short job.";
     MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
+    FinishUpdate, "finish-update", "finish update", "Opens the plan that finishes an update which Docker has paused.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Changes the replica count of this service; 0 stops it.";

@@ -39,7 +39,7 @@ pub struct DeployArgs {
     #[arg(long)]
     pub rotate: bool,
     /// Send your registry credentials to the services
-    #[arg(long)]
+    #[arg(long, alias = "send-credentials")]
     pub with_registry_auth: bool,
     /// When Docker asks the registry for an image's digest and platforms
     #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"])]
@@ -106,6 +106,7 @@ impl std::fmt::Debug for VerifyArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
+#[command(override_usage = "pinnace set [OPTIONS] <SERVICE>")]
 #[command(group(ArgGroup::new("edit").required(true).multiple(true)))]
 pub struct SetArgs {
     /// GROUP/SERVICE, or the name of a service
@@ -131,6 +132,9 @@ pub struct SetArgs {
     /// Remove a placement constraint; can be repeated
     #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
     pub constraint_rm: Vec<String>,
+    /// Replace the service's registry login with yours; by itself, this restarts no task
+    #[arg(long, group = "edit", alias = "with-registry-auth")]
+    pub send_credentials: bool,
     #[command(flatten)]
     pub how: ProposalArgs,
 }

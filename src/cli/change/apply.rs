@@ -7,10 +7,10 @@ use pinnace_core::change::{
     ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
 };
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::{Goal, PlanKind, PlanOptions, RollbackOptions, Scope};
+use pinnace_core::plan::{Goal, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
@@ -26,7 +26,7 @@ use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, cons
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, releases, trouble, usage};
-use crate::out::{Out, Stream};
+use crate::out::{Printer, Stream};
 
 /// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
 pub async fn apply(
@@ -41,19 +41,14 @@ pub async fn apply(
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
         if pin_args.is_some() || *ways != PlanArgs::default() {
-            let hint = "plan again with them: `pinnace plan GROUP --pin … --out FILE`";
+            let hint = "give them to the command that saves the plan";
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
         }
         let drawn = PlanWithInput::from_file(&session, &mut world, Path::new(group)).await?;
         // A stale plan is not even shown.
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
-            let verb = match drawn.draft.plan.kind {
-                PlanKind::Pin => format!("plan {}", quoted(&drawn.draft.plan.group.to_string())),
-                PlanKind::Nodes => "node …".to_owned(),
-                kind => format!("{} …", kind.as_str()),
-            };
-            let hint = format!("plan again: `pinnace {verb} --out FILE`");
+            let hint = "plan again with the command that saved it".to_owned();
             return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
         }
         drawn
@@ -73,7 +68,7 @@ pub async fn towards(
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
-    let (group, scope) = match selector::target(&world, target) {
+    let (group, scope) = match selector::target(&world, target).or_else(selector::or_nodes) {
         Ok(found) => found,
         Err(unknown) => {
             return Err(Box::pin(releases::removed(&session, &world, target)).await.unwrap_or(unknown.into()));
@@ -103,7 +98,8 @@ pub async fn show_or_apply(
     }
     let plan = &drawn.draft.plan;
     if !json {
-        plan_text::print(session, Stream::Output, plan, planning::settle(session, how.settle));
+        let shown = plan.without_notes_of(if session.is_verbose { &[] } else { &drawn.earlier });
+        plan_text::print(session, Stream::Output, &shown, planning::settle(session, how.settle));
     }
     let done = if plan.leaves_service_down() { Exit::Trouble } else { Exit::Done };
     let secrets = if let Goal::Deploy { proposal, .. } = &drawn.goal { &proposal.kept_secrets[..] } else { &[] };
@@ -218,7 +214,7 @@ pub async fn follow(
     signals.abort();
     let outcome = running.await.map_err(|error| Failure {
         message: format!("an internal error of pinnace stopped the change: {error}"),
-        hint: "run `pinnace history` for its state, and `pinnace resume` to take it over".into(),
+        hint: format!("{} says how far it got, and takes it over", Command::Resume(plan.change_name(), Vec::new())),
         exit: Exit::Partial,
     })??;
     let result = Box::pin(ChangeResult::read(session, plan, progress, outcome, json)).await;
@@ -230,7 +226,7 @@ pub async fn follow(
 }
 
 /// Orders the change to stop after the current step on the first signal, and to detach at once on the second.
-async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
+async fn stop_on_signal(out: Printer, orders: mpsc::UnboundedSender<SentCommand>) {
     let Ok(mut signals) = EndSignals::listen() else { return std::future::pending().await };
     let signal = Some(signals.next().await);
     let echo = crate::cli::docker_cancel::note_signal();

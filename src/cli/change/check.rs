@@ -6,6 +6,7 @@ use pinnace_core::plan::{Goal, PlanOptions, Scope};
 use pinnace_core::planner::{check, data_at_stake, ignored_labels};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::world::{World, selector};
 use pinnace_core::{pinning, pins};
@@ -16,7 +17,7 @@ use super::trust_coverage::{Coverage, warn_of_idle_rules};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::Out;
+use crate::out::Printer;
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(
@@ -88,7 +89,7 @@ pub(super) struct Checked {
 
 /// Prints findings; an error that is not allowed is exit code 1.
 pub(super) fn report(
-    out: &Out,
+    out: &Printer,
     group: &GroupKey,
     checked: &Checked,
     mut findings: Vec<Finding>,
@@ -129,12 +130,12 @@ pub(super) fn report(
 }
 
 /// Prints the explanation of one finding code, or of all codes.
-pub fn explain(out: &Out, code: &str, json: bool) -> Result<Exit, Failure> {
+pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
     let codes: Vec<Code> = match (code, Code::named(code)) {
         ("all", _) => Code::ALL.to_vec(),
         (_, Some(code)) => vec![code],
         (_, None) => {
-            return Err(usage(format!("unknown finding `{code}`"), "run `pinnace check --explain all` to list them"));
+            return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings + " lists them"));
         }
     };
     if json {

@@ -5,6 +5,7 @@ pub(super) mod check;
 pub(super) mod deploy;
 pub(super) mod node;
 mod outcome_text;
+mod paused_update;
 pub(super) mod pin_edit;
 pub(super) mod plan;
 mod plan_text;

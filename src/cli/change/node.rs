@@ -36,7 +36,7 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
 
 async fn label(cli: &CliContext, how: &NodeLabelArgs) -> Result<Exit, Failure> {
     let labels = NodeLabels::read(&how.labels, &how.rm)
-        .map_err(|why| usage(why, "for example: `pinnace node label worker-3 disk=ssd --rm spare`"))?;
+        .map_err(|why| usage(why, "write each label as `KEY=VALUE`, and remove one with `--rm KEY`"))?;
     let session = Session::open(cli)?;
     let world = session.world().await?;
     let goal = Goal::labels(selector::node(&world, &how.node)?, labels);

@@ -2,19 +2,19 @@
 
 use pinnace_core::change::{READ_THE_LOGS, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
-use pinnace_core::plan::{NodeAction, Step, StepState, Target};
-use pinnace_core::report::outcome::{NextAction, Verdict};
+use pinnace_core::plan::{Step, StepState};
+use pinnace_core::report::outcome::Verdict;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::span;
-use pinnace_core::timeline::Surplus;
-use pinnace_core::timeline::limits::RECENT;
 
 use super::progress_text::{describe_state, is_logged};
 use super::result::ChangeResult;
 use crate::cli::connect::session::Session;
+use crate::out::Printer;
 use crate::out::{Document, Stream, Tone};
+use pinnace_core::report::outcome::Outcome;
+use std::time::Duration;
 
 /// The most services that share a line.
 const NAMED: usize = 6;
@@ -26,15 +26,16 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     let is_done = result.outcome.verdict == Verdict::Done;
     if !json {
         out.print(&services(session, result));
-        let (stream, document) = verdict(session, result);
-        if !is_done {
-            out.gap();
-        }
-        out.print_to(stream, &document);
-        if let Some(running) = &result.running {
-            let mut document = Document::default();
-            document.paragraph(Tone::Strong.of("now:") + " ", running);
-            out.print(&document);
+        if !(is_done && session.is_nested) {
+            let now = session.cluster.docker.clock().now();
+            let ending = Ending {
+                outcome: &result.outcome,
+                subject: &change,
+                took: result.progress.begun.map(|begun| now.since(begun)),
+                release: result.progress.release,
+                running: result.running.as_deref(),
+            };
+            ending.print(out);
         }
     }
     if out.has_failed() {
@@ -53,10 +54,10 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     if let Some(failure) = advice
         && !json
     {
-        out.hint(&session.with_option(&failure.hint));
+        out.hint(&out.invocation.place_flags(&failure.hint));
     }
-    for action in &result.outcome.next {
-        out.hint(&command(session, result, *action));
+    for next in &result.outcome.next {
+        out.hint(next);
     }
 }
 
@@ -135,90 +136,63 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
     Some((tone, describe_state(step, progress)))
 }
 
-fn verdict(session: &Session, result: &ChangeResult<'_>) -> (Stream, Document) {
-    let outcome = &result.outcome;
-    let change = result.plan.change_name();
-    let text = format!("{} ({change})", outcome.headline);
-    let mut document = Document::default();
-    let stream = match outcome.verdict {
-        Verdict::Done => {
-            let now = session.cluster.docker.clock().now();
-            let took = result.progress.begun.map(|begun| format!(" in {}", span(now.since(begun)))).unwrap_or_default();
-            let kept = result.progress.release.map(|number| format!(", kept as release {number}")).unwrap_or_default();
-            let rest = match outcome.next.first() {
-                Some(action) => format!("{took}{kept}; {}", command(session, result, *action)),
-                None => format!("{took}{kept} ({change})"),
-            };
-            document.paragraph(Tone::Good.of("Done") + " ", Tone::Plain.prose(rest.trim_start()));
-            Stream::Output
-        }
-        Verdict::Undone => {
-            document.paragraph(Tone::Good.of("Done:") + " ", text);
-            Stream::Output
-        }
-        Verdict::Held => {
-            document.paragraph(Tone::Warning.of("Held:") + " ", text);
-            Stream::Output
-        }
-        Verdict::TooEarly | Verdict::Unfinished => {
-            document.warning(&text);
-            Stream::Error
-        }
-        Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {
-            document.error(&text);
-            Stream::Error
-        }
-    };
-    (stream, document)
+/// The last lines of a change, and of `wait`.
+pub(super) struct Ending<'a> {
+    pub outcome: &'a Outcome,
+    /// The name of the change, or of what was waited for.
+    pub subject: &'a str,
+    pub took: Option<Duration>,
+    /// The release that it is kept as.
+    pub release: Option<u64>,
+    pub running: Option<&'a str>,
 }
 
-fn command(session: &Session, result: &ChangeResult<'_>, action: NextAction) -> String {
-    let plan = result.plan;
-    let cluster = session.option();
-    let change = plan.change_name();
-    let group = quoted(&plan.group.to_string());
-    match action {
-        NextAction::SeeCause(at) => {
-            let step = &plan.steps[at];
-            match step.target() {
-                Target::Nothing if !result.created.contains(&step.name) && !step.only_watches() => {
-                    format!("`pinnace status {group}{cluster}` shows the stack")
-                }
-                _ => format!("`pinnace why {}{cluster}` has more details", quoted(&step.name)),
+impl Ending<'_> {
+    pub fn print(&self, out: &Printer) {
+        let (stream, document) = self.verdict();
+        if self.outcome.verdict != Verdict::Done {
+            out.gap();
+        }
+        out.print_to(stream, &document);
+        if let Some(running) = self.running {
+            let mut document = Document::default();
+            document.paragraph(Tone::Strong.of("now:") + " ", running);
+            out.print(&document);
+        }
+    }
+
+    fn verdict(&self) -> (Stream, Document) {
+        let Self { outcome, subject: change, .. } = self;
+        let text = format!("{} ({change})", outcome.headline);
+        let mut document = Document::default();
+        let stream = match outcome.verdict {
+            Verdict::Done => {
+                let took = self.took.map(|took| format!(" in {}", span(took))).unwrap_or_default();
+                let kept = self.release.map(|number| format!(", kept as release {number}")).unwrap_or_default();
+                let rest = match outcome.next.first() {
+                    Some(next) => format!("{took}{kept}; {next}"),
+                    None => format!("{took}{kept} ({change})"),
+                };
+                document.paragraph(Tone::Good.of("Done") + " ", Tone::Plain.prose(rest.trim_start()));
+                Stream::Output
             }
-        }
-        NextAction::RollBack if plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain)) => {
-            format!("`pinnace rollback {change}{cluster}` ends the drain, and moves no task back")
-        }
-        NextAction::RollBack => format!("`pinnace rollback {change}{cluster}` undoes it"),
-        NextAction::RestartAll => match &plan.steps[..] {
-            [only] => format!("`pinnace redeploy {}{cluster}` restarts all its tasks", quoted(&only.name)),
-            _ => format!("`pinnace redeploy {group}{cluster}` restarts all tasks"),
-        },
-        NextAction::ChooseRevision(at) => {
-            format!("`pinnace history {}{cluster}` lists what it can go back to", quoted(&plan.steps[at].name))
-        }
-        NextAction::KeepWatching => {
-            format!("`pinnace wait {group}{cluster} --settle {}` keeps watching", RECENT.as_secs())
-        }
-        NextAction::DecideCanary(at) => {
-            let back = if result.progress.carries_beside_hold() {
-                format!(
-                    "it undoes the whole change; `pinnace rollback {}{cluster}` rolls back only the canary",
-                    quoted(&plan.steps[at].name)
-                )
-            } else {
-                "it rolls back the canary".to_owned()
-            };
-            format!("`pinnace resume {change}{cluster} --continue` updates the rest; with `--roll-back` {back}")
-        }
-        NextAction::RemoveJob(at) => {
-            format!("`docker service rm {}` stops that; {}", quoted(&plan.steps[at].name), Surplus::REMEDY)
-        }
-        NextAction::DeployFix => "if the old version cannot start after a migration, deploy a fixed new one".to_owned(),
-        NextAction::DeployAgain => "the same `pinnace deploy` finishes it".to_owned(),
-        NextAction::Resume => {
-            format!("`pinnace resume {change}{cluster}` lists the choices: --continue, --roll-back or --keep")
-        }
+            Verdict::Undone => {
+                document.paragraph(Tone::Good.of("Done:") + " ", text);
+                Stream::Output
+            }
+            Verdict::Held => {
+                document.paragraph(Tone::Warning.of("Held:") + " ", text);
+                Stream::Output
+            }
+            Verdict::TooEarly | Verdict::Unfinished => {
+                document.warning(&text);
+                Stream::Error
+            }
+            Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {
+                document.error(&text);
+                Stream::Error
+            }
+        };
+        (stream, document)
     }
 }

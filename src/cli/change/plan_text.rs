@@ -124,7 +124,7 @@ impl PlanView<'_> {
     }
 
     fn hint(&self, finding: &Finding) -> String {
-        self.session.with_option(&finding.hint)
+        self.session.out.invocation.place_flags(&finding.hint)
     }
 
     fn subject(&self, finding: &Finding) -> String {

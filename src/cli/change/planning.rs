@@ -9,7 +9,7 @@ use pinnace_core::plan::{CredentialPolicy, Goal, PlanOptions, SavedPlan, UpdateO
 use pinnace_core::planner::{PlanDraft, moved};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::text::sanitize::quoted_path;
+use pinnace_core::text::command::Command;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::private_files::replace;
@@ -20,6 +20,11 @@ use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Stream;
+use pinnace_core::change::ChangeState;
+use pinnace_core::plan::Plan;
+
+/// The number of changes whose notes a plan does not repeat.
+const EARLIER: usize = 5;
 
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {
@@ -29,6 +34,8 @@ pub struct PlanWithInput {
     pub draft: PlanDraft,
     /// How a saved plan compares with the plan that was made again; any other plan is up to date.
     pub freshness: Freshness,
+    /// The plans of the last changes of its group that were done, as far as they were read.
+    pub earlier: Vec<Plan>,
 }
 
 impl PlanWithInput {
@@ -52,7 +59,10 @@ impl PlanWithInput {
         options: PlanOptions,
     ) -> Result<Self, Failure> {
         let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
-        Ok(Self { goal, options, draft, freshness: Freshness::UpToDate })
+        let done =
+            world.history(goal.group()).newest_first().filter(|entry| entry.ticket.labels.state == ChangeState::Done);
+        let earlier = done.take(EARLIER).filter_map(|entry| Some(entry.record.as_ref()?.plan.clone())).collect();
+        Ok(Self { goal, options, draft, freshness: Freshness::UpToDate, earlier })
     }
 
     /// Reads a plan from a file and plans its goal again.
@@ -61,19 +71,18 @@ impl PlanWithInput {
     /// If the file is not a plan, or the cluster stops answering.
     pub async fn from_file(session: &Session, world: &mut World, file: &Path) -> Result<Self, Failure> {
         let name = name_of(file);
-        let text = read_text(file, FileKind::Plan).map_err(|error| {
-            usage(format!("cannot read {name}: {error}"), "name a file written by `pinnace plan --out`")
-        })?;
+        let text = read_text(file, FileKind::Plan)
+            .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a file that `--out` has written"))?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
         let SavedPlan { goal, options, plan, .. } = saved;
         if !plan.swarm.is_empty() && plan.swarm != world.engine.swarm {
             let (draft, freshness) =
                 (PlanDraft { plan, wants: [].into() }, Freshness::Stale("it is for another swarm".into()));
-            return Ok(Self { goal, options, draft, freshness });
+            return Ok(Self { goal, options, draft, freshness, earlier: Vec::new() });
         }
         let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
         let freshness = moved(&plan, &draft.plan, world).map_or(Freshness::UpToDate, Freshness::Stale);
-        Ok(Self { goal, options, draft, freshness })
+        Ok(Self { goal, options, draft, freshness, earlier: Vec::new() })
     }
 
     pub fn request(&self) -> Request<'_> {
@@ -127,11 +136,7 @@ impl PlanWithInput {
         }
         let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "name a writable file");
         replace(file, &text).map_err(unwritten)?;
-        session.out.hint(&format!(
-            "the plan is saved; apply it with `pinnace apply {}{}`",
-            quoted_path(file),
-            session.option()
-        ));
+        session.out.hint(&("the plan is saved; apply it with " + Command::ApplyFile(file.to_owned())));
         Ok(())
     }
 }

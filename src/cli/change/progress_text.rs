@@ -16,7 +16,7 @@ use pinnace_core::timeline::RepairWatch;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Out, Stream, Text, Tone};
+use crate::out::{Document, Printer, Stream, Text, Tone};
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -30,7 +30,7 @@ pub(super) fn is_logged(session: &Session) -> bool {
 }
 
 /// Prints a line of a log, with its time.
-pub(super) fn log(out: &Out, at: Time, text: Text) {
+pub(super) fn log(out: &Printer, at: Time, text: Text) {
     let mut document = Document::default();
     document.paragraph(Tone::Quiet.of(at.clock(0)) + "  ", text);
     out.print(&document);
@@ -45,7 +45,7 @@ pub async fn print(
     progress: &mut Progress,
 ) {
     session.out.gap();
-    let mut printer = Printer {
+    let mut printer = ProgressPrinter {
         naming: session.out.naming(),
         is_logged: is_logged(session),
         out: &session.out,
@@ -86,10 +86,10 @@ pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Outpu
     }
 }
 
-struct Printer<'a> {
+struct ProgressPrinter<'a> {
     naming: Naming,
     is_logged: bool,
-    out: &'a Out,
+    out: &'a Printer,
     plan: &'a Plan,
     is_verbose: bool,
     wait: Option<Wait>,
@@ -104,7 +104,7 @@ struct Wait {
     is_told: bool,
 }
 
-impl Printer<'_> {
+impl ProgressPrinter<'_> {
     fn name(&self, step: usize) -> String {
         self.plan.steps.get(step).map(|step| step.named(self.naming)).unwrap_or_default()
     }
@@ -226,7 +226,7 @@ impl Printer<'_> {
         for (at, step) in progress.steps.iter().enumerate().filter(|(_, step)| step.state.is_open()) {
             let what = match (&step.wait, step.phases.last()) {
                 (Some(wait), _) => wait.standalone(),
-                (None, Some((StepPhase::Settle, _))) => "waiting: the tasks run, and have to stay up".to_owned(),
+                (None, Some((StepPhase::Settle, _))) => "watching for crashes".to_owned(),
                 _ => continue,
             };
             waits.entry(what).or_default().push(self.name(at));
@@ -270,7 +270,7 @@ impl Printer<'_> {
 }
 
 /// Prints the new tasks of a hold beside the old ones.
-pub fn compare(out: &Out, comparison: &Comparison) {
+pub fn compare(out: &Printer, comparison: &Comparison) {
     let mut document = Document::default();
     for line in comparison.lines() {
         document.paragraph("    ", line);

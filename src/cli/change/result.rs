@@ -69,13 +69,7 @@ impl<'a> ChangeResult<'a> {
     }
 
     pub fn exit(&self) -> Exit {
-        match self.outcome.verdict {
-            Verdict::Done | Verdict::Undone => Exit::Done,
-            Verdict::Failed => Exit::Trouble,
-            Verdict::TooEarly | Verdict::NeedsAttention | Verdict::Partial | Verdict::Held | Verdict::Unfinished => {
-                Exit::Partial
-            }
-        }
+        self.outcome.verdict.into()
     }
 
     /// Returns the word for the outcome in JSON.

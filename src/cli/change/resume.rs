@@ -8,6 +8,9 @@ use pinnace_core::reference::short_named;
 use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
@@ -16,6 +19,7 @@ use pinnace_engine::journal::is_given_up;
 use serde_json::json;
 
 use super::apply;
+use super::paused_update;
 use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
@@ -46,8 +50,19 @@ pub async fn run(
     }
     let found = find_change(world.histories(), change)
         .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
+    if found.is_none()
+        && let Some(service) = paused_update::find(&world, change)
+    {
+        match order {
+            Some(OperatorCommand::Continue) => {
+                return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
+            }
+            None => return Ok(paused_update::offer(&session, &service, json)),
+            Some(_) => {}
+        }
+    }
     let of_target = || {
-        let (group, _) = selector::target(&world, change).ok()?;
+        let (group, _) = selector::target(&world, change).or_else(selector::or_nodes).ok()?;
         world.history(&group).unfinished().or(world.history(&group).newest())
     };
     let unknown = || match selector::target(&world, change) {
@@ -56,7 +71,7 @@ pub async fn run(
         {
             usage(error.to_string(), error.hint())
         }
-        _ => usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"),
+        _ => usage(format!("unknown change `{change}`"), Hint::changes()),
     };
     let entry = found.or_else(of_target).cloned().ok_or_else(unknown)?;
     let ticket = entry.ticket.clone();
@@ -138,18 +153,13 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
         "end the change"
     };
     document.gap();
-    add_choice(&mut document, &format!("pinnace resume {change}{} --keep", session.option()), effect);
+    document.choice(&Command::Resume(change.to_owned(), vec![Flag::Keep]), effect);
     session.out.print(&document);
-}
-
-fn add_choice(document: &mut Document, command: &str, effect: &str) {
-    document.paragraph("", Tone::Command.of(command));
-    document.paragraph("    ", effect);
 }
 
 /// Prints the choices, each described by the resulting images; for a held change, how its new tasks fare first.
 async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
-    let (out, ticket, cluster) = (&session.out, &entry.ticket, session.option());
+    let (out, ticket) = (&session.out, &entry.ticket);
     if !json
         && let Some(step) = ticket.held_unit().and_then(|at| record.plan.steps.get(at))
         && let Some(query) = step.comparison_query()
@@ -169,13 +179,13 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     let offered =
         CommandContext { plan, progress, history, edited, contradicted, past: None, asks: false, offset: offset() };
     let choices = [
-        ("--continue", OperatorCommand::Continue),
-        ("--roll-back", OperatorCommand::RollBack),
-        ("--keep", OperatorCommand::KeepAsIs),
+        (Flag::Continue, OperatorCommand::Continue),
+        (Flag::RollBack, OperatorCommand::RollBack),
+        (Flag::Keep, OperatorCommand::KeepAsIs),
     ]
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if json {
-        let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
+        let choices = choices.map(|(option, effect)| json!({ "option": option.to_string(), "effect": effect }));
         let plan = without_spec_hashes(plan);
         return out
             .json(&json!({ "change": ticket.change, "outcome": "not-started", "plan": plan, "choices": choices }));
@@ -190,7 +200,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     }
     document.gap();
     for (flag, effect) in choices {
-        add_choice(&mut document, &format!("pinnace resume {}{cluster} {flag}", ticket.name()), &effect);
+        document.choice(&Command::Resume(ticket.name(), vec![flag]), &effect);
     }
     out.print(&document);
 }

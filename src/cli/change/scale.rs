@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
+use pinnace_core::text::command::Command;
 use pinnace_core::world::{World, selector};
 
 use super::apply;
@@ -59,7 +60,7 @@ pub(super) fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a
     let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();
     match found.as_slice() {
         [service] => Ok((group, service)),
-        [] => Err(usage(format!("{group} has no service any more"), "run `pinnace status` to list the services")),
+        [] => Err(usage(format!("{group} has no service any more"), Command::Status(None) + " lists the services")),
         _ => {
             let names = found.iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ");
             Err(usage(format!("`{name}` has several services"), format!("choose one of: {names}")))

@@ -13,6 +13,7 @@ use pinnace_core::planner::check::similar_stack::similar_stack;
 use pinnace_core::planner::{check, data_at_stake_later};
 use pinnace_core::report::updates;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
@@ -44,7 +45,7 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     if group.kind != GroupKind::Stack {
         return Err(usage(
             format!("{group} is not a stack, so it has no stack file"),
-            "`pinnace pins GROUP --permanent` says what makes its pins permanent",
+            Command::PermanentFix(group.to_string()) + " says what makes its pins permanent",
         ));
     }
     Ok((group, scope))
@@ -73,7 +74,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
     if let Some(entry) = world.history(&group).unfinished() {
         let message = format!("not written: a change of {group} is {}, so its pins may still change", entry.outcome());
-        let hint = format!("wait for it, or end it: `pinnace resume {}{}`", entry.ticket.name(), session.option());
+        let hint = format!("wait for it, or end it: {}", Command::Resume(entry.ticket.name(), Vec::new()));
         return Err(Failure { message, hint, exit: Exit::Choice });
     }
     returned::read(&session, &mut world, Some(&group)).await?;
@@ -150,7 +151,7 @@ pub async fn check(
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =
             format!("not checked: the mistake in line {} of the configuration may hide a trust rule", mistake.line);
-        return Err(trouble(message, "`pinnace config check` lists what to correct"));
+        return Err(trouble(message, Command::CheckConfig + " lists what to correct"));
     }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {

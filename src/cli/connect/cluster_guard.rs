@@ -11,6 +11,7 @@ use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::Plan;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::DockerError;
 
@@ -73,7 +74,7 @@ fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
     let (why, hint) = match need {
         Need::Locked(mistake) => (
             format!("cluster {cluster} is read-only here: the configuration has a mistake"),
-            format!("correct {}; `pinnace config check` lists all mistakes", mistake.place()),
+            format!("correct {}; {} lists all mistakes", mistake.place(), Command::CheckConfig),
         ),
         Need::ReadOnly => (
             format!("cluster {cluster} is read-only here"),

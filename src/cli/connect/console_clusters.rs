@@ -98,7 +98,7 @@ mod tests {
     use pinnace_tui::config::{ConfigTexts, SourceText};
 
     use super::*;
-    use crate::out::Out;
+    use crate::out::Printer;
 
     /// Returns a session at an endpoint, with this configuration.
     fn session(endpoint: Endpoint, text: &str) -> Session {
@@ -112,7 +112,8 @@ mod tests {
             is_verbose: false,
             name: "here".to_owned(),
             guard: WriteProtection::ReadOnly,
-            out: Out::default(),
+            out: Printer::default(),
+            is_nested: false,
             cluster: Cluster::new(docker, CredentialStore::default()),
             state: None,
             versions: VersionManifestLoader::default(),

@@ -7,10 +7,9 @@ use std::sync::Arc;
 use pinnace_core::admission::Guard;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Detail;
-use pinnace_core::settings::{
-    JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
-};
+use pinnace_core::settings::{JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
@@ -24,12 +23,12 @@ use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestCo
 use super::config_files::{Configuration, config_file, named_settings, settings};
 use crate::cli::args::{CommonArgs, JournalStoreArg, OnErrors};
 use crate::cli::{Failure, usage};
-use crate::out::Out;
+use crate::out::Printer;
 
 #[derive(Clone)]
 pub struct CliContext {
     pub common: CommonArgs,
-    pub out: Out,
+    pub out: Printer,
     /// Given swarms by name; empty to find the clusters from flags, environment and configuration.
     pub given: Vec<(String, TestContext)>,
     /// The cluster to use, if the command line names several; `None` to choose the one that it names.
@@ -75,12 +74,14 @@ pub struct Session {
     pub name: String,
     /// The protection against changes.
     pub guard: WriteProtection,
-    pub out: Out,
+    pub out: Printer,
     /// Set by `--verbose`.
     pub is_verbose: bool,
     /// When `--timeout` is over, by the boot clock.
     pub deadline: Option<std::time::Duration>,
     pub on_errors: OnErrors,
+    /// Set for the rollback within `wait`, which gives the verdict itself.
+    pub is_nested: bool,
     pub cluster: Cluster,
     /// The state folder; `None` if there is none.
     pub state: Option<PathBuf>,
@@ -90,22 +91,6 @@ pub struct Session {
 }
 
 impl Session {
-    /// Returns the options that a printed command needs to reach the same cluster and its journal.
-    pub fn option(&self) -> String {
-        cluster_option(&self.name, self.cluster.journal.is_local())
-    }
-
-    /// Adds those options to each command that a hint quotes with its arguments.
-    pub fn with_option(&self, hint: &str) -> String {
-        let mut pieces: Vec<String> = hint.split('`').map(str::to_owned).collect();
-        for command in pieces.iter_mut().skip(1).step_by(2) {
-            if command.strip_prefix("pinnace ").is_some_and(|words| words.contains(' ')) {
-                *command += &self.option();
-            }
-        }
-        pieces.join("`")
-    }
-
     pub fn detail(&self) -> Detail {
         if self.is_verbose { Detail::Full } else { Detail::Brief }
     }
@@ -132,8 +117,8 @@ impl Session {
             Some(choice) => choice,
             None => clusters::one(&cli.common, &config.settings)?,
         };
-        match choice.reach? {
-            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, cli, config),
+        let mut session = match choice.reach? {
+            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, cli, config)?,
             ClusterReach::Given(TestContext { cluster, state }) => {
                 let cluster = cluster
                     .with_state(Some(state.clone()))
@@ -149,20 +134,25 @@ impl Session {
                 let read_only = cli.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
                 let guard = guard_of(&config.settings, &choice.name, &[], read_only);
                 let (out, is_verbose) = (cli.out.clone(), cli.common.verbose);
-                Ok(Self {
+                Self {
                     name: choice.name,
                     guard,
                     out,
                     is_verbose,
                     deadline: None,
                     on_errors: OnErrors::default(),
+                    is_nested: false,
                     cluster,
                     state: Some(state),
                     versions,
                     config,
-                })
+                }
             }
+        };
+        if session.cluster.journal.is_local() {
+            session.out.invocation_mut().use_local_journal();
         }
+        Ok(session)
     }
 
     /// Opens a session like [`Session::open`], for verbs that need no engine. If that fails, the endpoint is
@@ -182,7 +172,11 @@ impl Session {
     }
 
     fn at(name: String, endpoint: &ClusterEndpoint, cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
-        let (common, out) = (&cli.common, cli.out.clone());
+        let (common, mut out) = (&cli.common, cli.out.clone());
+        // Docker does not know the clusters of the configuration.
+        if out.invocation.docker_option.is_some() {
+            out.invocation_mut().docker_option = Invocation::of_cluster(&endpoint.first.name).docker_option;
+        }
         let read_only = common.read_only || config.settings.read_only;
         let addresses = endpoint.addresses();
         let guard = guard_of(&config.settings, &name, &addresses, read_only);
@@ -212,6 +206,7 @@ impl Session {
             is_verbose: cli.common.verbose,
             deadline: None,
             on_errors: OnErrors::default(),
+            is_nested: false,
             cluster,
             state,
             versions,

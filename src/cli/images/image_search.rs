@@ -14,7 +14,7 @@ use crate::cli::connect::clusters::ClusterChoice;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Fit, Out, Table, Tone};
+use crate::out::{Document, Fit, Printer, Table, Tone};
 
 /// The most rounds of queries; each answers all queries of the round before.
 const ROUNDS: usize = 12;
@@ -122,7 +122,7 @@ fn to_wire(one: &ClusterSearch) -> SearchedCluster {
     }
 }
 
-fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
+fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
     let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Image)];
     let mut table = Table::new(0, &columns);
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {

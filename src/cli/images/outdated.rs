@@ -10,8 +10,9 @@ use pinnace_core::plan::Scope;
 use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::{World, selector};
 use serde_json::{Value, json};
@@ -152,16 +153,14 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
 }
 
 fn hints(session: &Session, rows: &[Outdated], world: &World) {
-    let (out, cluster) = (&session.out, session.option());
+    let out = &session.out;
     let fixable = rows.iter().find(|row| row.best(Level::Patch).is_some());
     if let Some(service) = fixable.and_then(|row| world.services.get(&row.service)) {
-        let group = quoted(&GroupKey::of(service).to_string());
-        out.hint(&format!(
-            "`pinnace plan {group} --update patch{cluster}` plans the fixes and the new builds of moved tags"
-        ));
+        let plan = Command::Plan(GroupKey::of(service).to_string(), vec![Flag::UpdatePatch]);
+        out.hint(&(plan + " plans the fixes and the new builds of moved tags"));
     }
     if let Some((row, offer)) = rows.iter().find_map(|row| Some((row, row.offer(Level::Commit)?))) {
-        out.hint(&format!("`pinnace plan {} --pin {}{cluster}` plans a later commit", quoted(&row.name), offer.word()));
+        out.hint(&(Command::Plan(row.name.clone(), vec![Flag::Pin(offer.word())]) + " plans a later commit"));
     }
     if rows.iter().any(|row| row.unread.contains(&updates::Unread::Dates)) {
         out.hint("`--details` reads the dates of all commits");

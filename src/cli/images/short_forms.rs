@@ -43,7 +43,8 @@ pub async fn complete(
     known: Vec<String>,
     text: &str,
 ) -> Result<String, Failure> {
-    let complete = |facts: &Facts| short_forms::complete(world, facts, known.clone(), text, UnlistedWord::Repository);
+    let word = UnlistedWord::in_pin(text, &known);
+    let complete = |facts: &Facts| short_forms::complete(world, facts, known.clone(), text, word);
     let wants = |facts: &Facts| if let Completed::Needs(wants) = complete(facts) { wants } else { BTreeSet::new() };
     let mut facts = Facts::default();
     session.cluster.learn_all(&mut facts, wants).await;

@@ -4,6 +4,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::command::Command;
 use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
 use pinnace_core::world::World;
 
@@ -28,7 +29,7 @@ pub async fn read(
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",
                     Effort::Ask => "no member runs",
-                    _ => "`pinnace status --ask` asks Patroni, by exec or a short job",
+                    _ => &format!("{} asks Patroni, by exec or a short job", Command::AskPatroni),
                 };
                 let why = survey
                     .silence

@@ -2,7 +2,6 @@
 
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::circumstances::next_step;
-use pinnace_core::diagnosis::concerns::{self, Concern};
 use pinnace_core::diagnosis::{Diagnosis, NextStep};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::report::summary::Condition;
@@ -43,36 +42,12 @@ pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String,
     let Ok(mut world) = session.cluster.world().await else { return Vec::new() };
     let facts = read_named(session, &mut world, ids).await;
     let services = ids.iter().filter_map(|id| world.services.get(id));
-    services.filter_map(|service| Some((service.name.clone(), of(session, &world, &facts, service)?))).collect()
-}
-
-pub fn of(session: &Session, world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
-    diagnose(world, facts, service).map(|found| in_cluster(session, found))
-}
-
-/// Lets the command of the next step name the cluster, as this one did.
-pub fn in_cluster(session: &Session, mut diagnosis: Diagnosis) -> Diagnosis {
-    diagnosis.next = diagnosis.next.map(|next| step_in_cluster(session, next));
-    diagnosis
-}
-
-pub fn step_in_cluster(session: &Session, mut next: NextStep) -> NextStep {
-    if next.command.starts_with("pinnace ") {
-        next.command += &session.option();
-    }
-    next
+    services.filter_map(|service| Some((service.name.clone(), diagnose(&world, &facts, service)?))).collect()
 }
 
 /// Returns what to do about a service, also about one that runs.
-pub fn next(session: &Session, world: &World, facts: &Facts, service: &Service) -> Option<NextStep> {
-    next_step(world, service, diagnose(world, facts, service).as_ref()).map(|next| step_in_cluster(session, next))
-}
-
-pub fn concerns(session: &Session, world: &World, service: &Service) -> Vec<Concern> {
-    concerns::of(world, service)
-        .into_iter()
-        .map(|concern| Concern { next: step_in_cluster(session, concern.next), ..concern })
-        .collect()
+pub fn next(world: &World, facts: &Facts, service: &Service) -> Option<NextStep> {
+    next_step(world, service, diagnose(world, facts, service).as_ref())
 }
 
 /// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.
@@ -83,10 +58,8 @@ pub fn add(document: &mut Document, diagnosis: &Diagnosis, facts: &[(&'static st
 }
 
 pub fn add_next(document: &mut Document, next: Option<&NextStep>) {
-    match next {
-        Some(next) if next.command.is_empty() => document.hint(INDENT, &next.text),
-        Some(next) => document.hint(INDENT, &format!("{}: `{}`", next.text, next.command)),
-        None => {}
+    if let Some(next) = next {
+        document.hint(INDENT, &next.to_string());
     }
 }
 

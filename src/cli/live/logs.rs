@@ -20,6 +20,7 @@ use crate::cli::args::LogsArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
+use crate::out::Printer;
 
 /// How often lines that waited for earlier ones are printed.
 const TICK: Duration = Duration::from_millis(200);
@@ -95,7 +96,7 @@ fn target(world: &World, name: &str) -> Result<(GroupKey, Scope, Option<u64>), N
 }
 
 struct LogPrinter<'a> {
-    out: &'a Out,
+    out: &'a Printer,
     clock: Clock,
     /// The text that a line must have, in lower case.
     wanted: String,
@@ -188,7 +189,7 @@ impl LogPrinter<'_> {
     }
 
     fn is_merged(&self) -> bool {
-        matches!(self.out, Out::Merged(_))
+        matches!(self.out.out, Out::Merged(_))
     }
 }
 

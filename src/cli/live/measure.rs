@@ -7,6 +7,7 @@ use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::usage::{SAMPLER_MOUNT, UsageQuery};
+use pinnace_core::text::command::Command;
 use pinnace_core::world::{MEASURED_TASKS, Observation, World};
 
 use crate::cli::connect::session::Session;
@@ -64,7 +65,7 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     if let Err(fault) = cluster.stop_sampler().await {
         session.out.warn(
             &format!("the temporary service is left, and stops by itself: {fault}"),
-            &format!("`pinnace journal repair --yes{}` removes it", session.option()),
+            &(Command::RepairJournal + " removes it"),
         );
     }
     world.apply(Observation::Usage(Box::new(report?)), cluster.docker.clock().now());

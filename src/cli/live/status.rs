@@ -25,6 +25,7 @@ use pinnace_core::world::{World, selector};
 use super::status_text::{self, ago};
 use super::{databases, diagnoses, drift, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
+use pinnace_core::diagnosis::concerns;
 
 use crate::cli::{Exit, Failure};
 
@@ -34,7 +35,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     session.cluster.check_owners(&mut world).await;
-    let target = group.map(|name| selector::subject(&world, name)).transpose()?;
+    let target = group.map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let only = target.as_ref().map(|(group, _)| group);
     let is_shown = |service: &Service| {
         target.as_ref().is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
@@ -61,10 +62,9 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         .map(|(service, health)| {
             let returned = returned.get(&service.id).map(|back| returned_of(back, now));
             let diagnosis = diagnose(&world, &facts, service);
-            let next =
-                next_step(&world, service, diagnosis.as_ref()).map(|next| diagnoses::step_in_cluster(&session, next));
-            let diagnosis = diagnosis.map(|found| diagnoses::in_cluster(&session, found));
-            let concerns = diagnoses::concerns(&session, &world, service);
+            let next = next_step(&world, service, diagnosis.as_ref());
+
+            let concerns = concerns::of(&world, service);
             let drifted_from = drifted.remove(&service.id);
             (
                 health.state,
@@ -109,7 +109,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         let own = found.remove(&node.id).unwrap_or_default();
         conditions
             .extend(own.iter().map(|condition| clean(&format!("{}: {}", node.hostname, condition.describe(read_at)))));
-        let diagnosis = diagnose_node(&world, &facts, node).map(|found| diagnoses::in_cluster(&session, found));
+        let diagnosis = diagnose_node(&world, &facts, node);
         conditions.extend(diagnosis.as_ref().map(|found| format!("{}: {}", node.hostname, blame(&found.victims))));
         status.nodes.push(StatusNode {
             diagnosis,

@@ -11,9 +11,10 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
@@ -85,7 +86,7 @@ pub(super) fn print(
         session.out.warn(&limit.text, &limit.hint);
     }
     if status.release_key_lost {
-        tell_loss(&session.out, &ReleaseLoss::Key, &session.option());
+        tell_loss(&session.out, &ReleaseLoss::Key);
     }
     hints(session, status, world, only);
 }
@@ -230,38 +231,36 @@ fn add_problem(document: &mut Document, session: &Session, world: &World, servic
 /// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.
 fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let out = &session.out;
-    let cluster = session.option();
+
     for service in status.services.iter().filter(|service| service.returned.is_some()) {
-        let name = quoted(&service.name);
+        let name = &service.name;
         // Of a service that is well, a rollback restores only the image.
         let needs_choice = service.changed.is_none() && service.returned.iter().any(|back| !back.parts.is_empty());
         let undo = if needs_choice {
-            format!("choose a revision to go back to with `pinnace history {name}{cluster}`")
+            format!("choose a revision to go back to with {}", Command::Revisions(name.clone()))
         } else {
-            format!("undo that with `pinnace rollback {name}{cluster}`")
+            format!("undo that with {}", Command::rollback(name))
         };
-        let keep = format!("keep it with `pinnace apply {} --drift=accept{cluster}`", quoted(&service.group));
+        let keep = format!("keep it with {}", Command::Apply(service.group.clone(), vec![Flag::AcceptDrift]));
         out.hint(&format!("{name} runs a rolled-back revision again: {undo}, or {keep}"));
     }
     let drifted = status.services.iter().filter(|service| service.drifted_from.is_some() && service.returned.is_none());
-    for group in drifted.map(|service| quoted(&service.group)).collect::<BTreeSet<_>>() {
-        out.hint(&format!(
-            "`pinnace apply {group} --drift{cluster}` goes back to the pins; `--drift=accept` pins what runs"
-        ));
+    for group in drifted.map(|service| &service.group).collect::<BTreeSet<_>>() {
+        let apply = |flag| Command::Apply(group.clone(), vec![flag]);
+        out.hint(&(apply(Flag::Drift) + " goes back to the pins; " + apply(Flag::AcceptDrift) + " pins what runs"));
     }
     for service in world.services.values().filter(|service| world.has_leftover_hold(service)) {
         if status.services.iter().any(|shown| shown.name == service.name) {
-            let name = quoted(&service.name);
-            out.hint(&format!("`pinnace rollback {name}{cluster}` ends the leftover hold of {name}"));
+            out.hint(&format!("{} ends the leftover hold of {}", Command::rollback(&service.name), service.name));
         }
     }
     for entry in world.unfinished() {
         let group = &entry.ticket.labels.group;
         if only.is_none_or(|only| *group == only.to_string()) {
             out.hint(&format!(
-                "a change of {group} is {}: see `pinnace resume {}{cluster}`",
+                "a change of {group} is {}: see {}",
                 entry.outcome(),
-                entry.ticket.name()
+                Command::Resume(entry.ticket.name(), Vec::new())
             ));
         }
     }

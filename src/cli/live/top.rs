@@ -54,7 +54,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     for (concern, names) in grouped_as_met(found) {
         let each = if names.len() > 1 { "each of " } else { "" };
         document.paragraph(Tone::Warning.of("! "), format!("{each}{} {}", join_names(&names, 3), concern.text));
-        diagnoses::add_next(&mut document, Some(&diagnoses::step_in_cluster(&session, concern.next)));
+        diagnoses::add_next(&mut document, Some(&concern.next));
     }
     session.out.print(&document);
     Ok(Exit::Done)

@@ -3,9 +3,9 @@
 use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
 use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
-    ConditionState, NodeVerdict, PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement,
+    ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
-use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind, concerns, health_check, running_logs};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check, running_logs};
 use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
@@ -16,6 +16,7 @@ use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::usage::UsageQuery;
 use pinnace_core::swarm::{GroupKey, Node, NodeState, Service};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::{join_names, plural};
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::Time;
@@ -28,6 +29,7 @@ use super::{databases, diagnoses, measure, node_conditions, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
+use pinnace_core::diagnosis::cause;
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;
@@ -69,7 +71,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             || !concerns::of(&world, service).is_empty()
             || waits_for_placement(&world, &service.id)
             || health_check::suspect(&world, service).is_some()
-            || diagnoses::of(&session, &world, &facts, service).is_some()
+            || cause::diagnose(&world, &facts, service).is_some()
     });
     services.sort_by_key(|service| {
         (!causes(&world).roots.contains_key(&service.id), !world.state(&service.id).is_trouble())
@@ -97,7 +99,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let (mut views, mut is_wrong) = (Vec::new(), false);
     let mut document = Document::default();
     for (service, check) in services.iter().zip(&checks) {
-        let (placement, mut diagnosis) = (diagnose(&world, service), diagnoses::of(&session, &world, &facts, service));
+        let (placement, mut diagnosis) = (diagnose(&world, service), cause::diagnose(&world, &facts, service));
         let waits = !placement.pending.is_empty() || placement.has_no_node;
         is_wrong |= waits || diagnosis.as_ref().is_some_and(|found| found.is_wrong);
         // The table of nodes says it better.
@@ -106,15 +108,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             .and_then(|found| found.suspects.first())
             .map_or(waits, |first| first.kind == SuspectKind::Placement);
         if is_in_table && let Some(found) = &mut diagnosis {
-            found.next = placement.remedies.first().map(|best| NextStep {
-                text: best.text.clone(),
-                command: best.command.clone(),
-                remedy: None,
-            });
+            found.next = placement.remedies.first().cloned();
         }
         let next = match &diagnosis {
             Some(found) if is_in_table => found.next.clone(),
-            _ => diagnoses::next(&session, &world, &facts, service),
+            _ => diagnoses::next(&world, &facts, service),
         };
         let circumstances = Circumstances::of(&world, &facts, service);
         document.gap();
@@ -127,7 +125,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             );
         }
         add_placement(&mut document, service, &placement);
-        let concerns = diagnoses::concerns(&session, &world, service);
+        let concerns = concerns::of(&world, service);
         views.push(PendingService { diagnosis, circumstances, concerns, next, ..view(service, &placement, check) });
     }
     let meant: Vec<&Service> = meant.iter().filter_map(|id| world.services.get(id)).collect();
@@ -200,7 +198,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         return Ok(Exit::Done);
     };
     let out = &session.out;
-    let diagnosis = diagnose_node(world, &facts, node).map(|found| diagnoses::in_cluster(session, found));
+    let diagnosis = diagnose_node(world, &facts, node);
     let is_wrong = diagnosis.is_some() || node.state != NodeState::Ready || node.is_lost_manager();
     if json {
         out.json(&WhyOutput {
@@ -275,11 +273,8 @@ fn add_placement(document: &mut Document, service: &Service, found: &PlacementDi
     }
     for remedy in &found.remedies {
         document.paragraph("  ", &remedy.text);
-        if let RemedyAction::LabelNode { verb, .. } = &remedy.action {
-            document.paragraph("    ", Tone::Command.of(verb));
-            document.paragraph("    ", Text::from("or, without a plan: ") + Tone::Command.of(&remedy.command));
-        } else if !remedy.command.is_empty() {
-            document.paragraph("    ", Tone::Command.of(&remedy.command));
+        if let Some(command) = &remedy.command {
+            document.paragraph("    ", Tone::Command.of(command.line()));
         }
     }
 }
@@ -332,9 +327,15 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
             .collect(),
     });
     let remedies = found.remedies.iter().map(|remedy| PendingRemedy {
-        action: remedy.action.label().to_owned(),
+        action: match remedy.command {
+            Some(Command::Rollback(_, ref flags)) if flags.is_empty() => "rollback",
+            Some(Command::Plan(..)) => "pin-image",
+            Some(Command::ActivateNode(_)) => "activate-node",
+            _ => "other",
+        }
+        .to_owned(),
         text: remedy.text.clone(),
-        command: remedy.command.clone(),
+        command: remedy.line(),
     });
     let check = check.iter().map(|(label, text)| format!("{label}: {text}"));
     PendingService {

@@ -19,7 +19,7 @@ use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::releases::tell_loss;
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Out, Tone};
+use crate::out::{Printer, Tone};
 use crate::recorder::record_while;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
@@ -34,7 +34,8 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     read_entries(&session, &mut world, None).await?;
-    let only = args.target.as_deref().map(|name| selector::subject(&world, name)).transpose()?;
+    let only =
+        args.target.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     if args.follow {
         // The time that nobody watched ends here, and not with each look at it.
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
@@ -80,12 +81,12 @@ async fn follow(
     }
     let mut link = ConnectionState::Connecting;
     let mut loss = None;
-    let cluster = session.option();
+
     let look = |world: &World| {
         if loss.as_ref() != world.release_loss() {
             loss = world.release_loss().cloned();
             if let Some(loss) = &loss {
-                tell_loss(&printer.out, loss, &cluster);
+                tell_loss(&printer.out, loss);
             }
         }
         if link != world.link {
@@ -105,7 +106,7 @@ async fn follow(
 /// The printer of a timeline: each entry once.
 #[derive(Default)]
 struct EventPrinter {
-    out: Out,
+    out: Printer,
     json: bool,
     /// The group, member or service to print; `None` for all.
     only: Option<(GroupKey, Scope)>,

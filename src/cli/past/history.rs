@@ -30,7 +30,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
-    let only = what.map(|name| selector::subject(&world, name)).transpose()?;
+    let only = what.map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let scope = only.as_ref().map(|(group, scope)| (group, scope));
     read_entries(&session, &mut world, scope).await?;
     let mut external = Vec::new();

@@ -39,7 +39,7 @@ pub(super) fn add(
             Text::from(what) + Tone::Quiet.of(by),
         ]);
         if let Some(entry) = entry.change() {
-            add_details(&mut table, session, &change(entry));
+            add_details(&mut table, session, &change(entry), true);
         }
     }
     document.table(table);
@@ -52,7 +52,7 @@ pub(super) fn add(
             result(&change.outcome),
             Text::from(&change.group),
         ]);
-        add_details(&mut table, session, change);
+        add_details(&mut table, session, change, false);
     }
     if !table.is_empty() {
         document.title("Only in the local log of this machine");
@@ -66,7 +66,7 @@ pub(super) fn add(
     for seen in &view.external {
         table.row([when(session, seen.at), seen.service.clone(), session.out.image(&seen.image), seen.by.clone()]);
     }
-    if !table.is_empty() {
+    if session.is_verbose && !table.is_empty() {
         document.title("Images that were recorded as working");
         document.table(table);
     }
@@ -92,7 +92,8 @@ pub(super) fn result(word: &str) -> Text {
     .of(word)
 }
 
-fn add_details(table: &mut Table, session: &Session, change: &HistoryChange) {
+/// `is_in_row` is set if the row describes the change.
+fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, is_in_row: bool) {
     if session.is_verbose {
         table.below(Tone::Quiet.of(format!("id: {}", change.id)));
     }
@@ -108,6 +109,10 @@ fn add_details(table: &mut Table, session: &Session, change: &HistoryChange) {
         ((&step.outcome, difference(step, session.is_verbose)), if is_short { &step.member } else { &step.service })
     });
     for ((outcome, difference), names) in grouped_as_met(steps) {
+        // The row says as much.
+        if is_in_row && change.units.len() == 1 && *outcome == change.outcome && !session.is_verbose {
+            continue;
+        }
         let is_plain = *outcome == change.outcome && outcome != "failed";
         let outcome = if is_plain { Text::default() } else { Text::from(" · ") + result(outcome) };
         table.below(Tone::Quiet.of(format!("{}: {difference}", join_names(&names, usize::MAX))) + outcome);

@@ -1,6 +1,7 @@
 //! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
 
 use pinnace_core::journal::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
+use pinnace_core::text::command::Command;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 use pinnace_core::world::{VanishedGroup, vanished_groups};
 
@@ -22,7 +23,7 @@ pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let can_repair = entries.iter().any(|entry| entry.repair != "keep");
     show(&session, &place, entries, json);
     if can_repair {
-        session.out.hint("`pinnace journal repair` shows what it would do");
+        session.out.hint(&(Command::ShowJournalRepair + " shows what it would do"));
     }
     Ok(if is_sound { Exit::Done } else { Exit::Trouble })
 }
@@ -83,7 +84,7 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
         return Err(fault.into());
     }
     if open > 0 && !yes {
-        session.out.hint("nothing was changed; repair it with `pinnace journal repair --yes`");
+        session.out.hint(&("nothing was changed; repair it with " + Command::RepairJournal));
         return Ok(Exit::Choice);
     }
     Ok(Exit::Done)

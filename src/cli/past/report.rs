@@ -32,7 +32,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
-    let only = args.group.as_deref().map(|name| selector::subject(&world, name)).transpose()?;
+    let only =
+        args.group.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
     databases::read(&session, &mut world, is_meant, pinnace_core::swarm::databases::Effort::Watch).await?;
@@ -54,7 +55,9 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     if args.json {
         session.out.json(&report);
     } else {
-        session.out.line(report.markdown(offset()).trim_end());
+        for line in report.markdown(offset()).trim_end().lines() {
+            session.out.line(&session.out.invocation.sentence(line));
+        }
     }
     Ok(Exit::Done)
 }

@@ -11,8 +11,9 @@ use pinnace_core::plan::SpecImage;
 use pinnace_core::reference::commit::commit_in;
 use pinnace_core::reference::{Digest, ImageRef, digest_of, short_named};
 use pinnace_core::swarm::{GroupKey, Naming};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::name_list::counted;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
 use pinnace_core::world::World;
@@ -136,7 +137,7 @@ impl Candidates {
             let target = if has_revisions { "REVISION" } else { "IMAGE" };
             document.hint(
                 0,
-                &format!("go back with `pinnace rollback {}{} --to {target}`", quoted(service), session.option()),
+                &("go back with " + Command::Rollback(service.to_owned(), vec![Flag::To(target.to_string())])),
             );
         }
     }

@@ -1,6 +1,7 @@
 //! Lists releases by what changed.
 
 use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::text::command::Command;
 use pinnace_core::time::age;
 use pinnace_core::wire::v1::ReleasesOutput;
 use pinnace_core::world::World;
@@ -56,13 +57,13 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         session.out.warn(&format!("{}: {}", skipped.group, skipped.release), "");
     }
     if output.enabled && !output.skipped.is_empty() {
-        session.out.hint(&format!("`pinnace releases drop GROUP NUMBER… --ack{}` removes releases", session.option()));
+        session.out.hint(&(Command::DropReleases + " removes releases"));
     }
     match (output.enabled, output.skipped.is_empty()) {
-        (false, true) => session.out.say(&format!("this swarm keeps no releases; {}", enable_hint(session))),
-        (false, false) => tell_loss(&session.out, &ReleaseLoss::Key, &session.option()),
+        (false, true) => session.out.say(&format!("this swarm keeps no releases; {}", enable_hint())),
+        (false, false) => tell_loss(&session.out, &ReleaseLoss::Key),
         (true, _) if output.releases.is_empty() => {
-            session.out.say(&format!("no release yet; `pinnace record{}` stores what works now", session.option()));
+            session.out.say(&format!("no release yet; {} stores what works now", Command::Record));
         }
         (true, _) => {}
     }

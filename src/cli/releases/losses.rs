@@ -4,19 +4,21 @@ use std::collections::BTreeSet;
 
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
 use pinnace_core::world::World;
 use pinnace_engine::docker::KEY_SERVICE;
 
 use crate::cli::connect::cluster_guard::stores_releases;
 use crate::cli::connect::session::Session;
-use crate::out::Out;
+use crate::out::Printer;
 
-/// `cluster` is the option that names the cluster in a command.
-pub fn tell_loss(out: &Out, loss: &ReleaseLoss, cluster: &str) {
+pub fn tell_loss(out: &Printer, loss: &ReleaseLoss) {
     let hint = match loss {
         ReleaseLoss::Key => format!(
             "create the service {KEY_SERVICE} again with your copy of the key; without one, \
-             `pinnace releases disable --ack{cluster}` removes them, and `pinnace releases enable{cluster}` starts again"
+             {} removes them, and {} starts again",
+            Command::DisableReleases,
+            Command::EnableReleases
         ),
         ReleaseLoss::Releases(_) => {
             "keep configs named `pinnace.*` out of your clean-ups: they hold the releases and the journal".to_owned()
@@ -28,7 +30,7 @@ pub fn tell_loss(out: &Out, loss: &ReleaseLoss, cluster: &str) {
 /// Warns of a loss that concerns a group, or any.
 pub async fn warn_of_loss(session: &Session, group: Option<&GroupKey>) -> Option<ReleaseLoss> {
     let loss = Box::pin(session.cluster.docker.release_loss(group)).await.ok()??;
-    tell_loss(&session.out, &loss, &session.option());
+    tell_loss(&session.out, &loss);
     Some(loss)
 }
 

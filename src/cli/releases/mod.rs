@@ -9,7 +9,8 @@ pub use keeping::{keep, mark_crashes, probe_and_keep};
 pub use losses::{report_loss, tell_loss, warn_of_loss};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::quoted;
+use pinnace_core::text::command::Command;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
 pub use switch::enable_hint;
@@ -72,11 +73,10 @@ pub async fn removed(session: &Session, world: &World, name: &str) -> Option<Fai
     }
     let (group, scope) = target(session, world, name).await.ok()?;
     let number = session.cluster.docker.releases(&group).await.ok()?.last_with(&scope)?.number;
-    let hint = format!("`pinnace rollback {} --release {number}{}` brings it back", quoted(name), session.option());
+    let hint = Command::restore(name, number) + " brings it back";
     Some(usage(format!("{name} was removed"), hint))
 }
 
-pub fn list_hint(session: &Session, group: &GroupKey) -> String {
-    let group = quoted(&group.to_string());
-    format!("`pinnace releases {group}{}` lists them", session.option())
+pub fn list_hint(group: &GroupKey) -> Hint {
+    Command::Releases(Some(group.to_string())) + " lists them"
 }

@@ -1,6 +1,8 @@
 //! `releases enable`, `disable` and `drop`.
 
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
@@ -12,8 +14,8 @@ use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure, trouble, usage};
 
-pub fn enable_hint(session: &Session) -> String {
-    format!("`pinnace releases enable{}` starts keeping them", session.option())
+pub fn enable_hint() -> Hint {
+    Command::EnableReleases + " starts keeping them"
 }
 
 pub(super) async fn enable(
@@ -34,7 +36,7 @@ pub(super) async fn enable(
         format!("What is stored: the full specs that worked, with the values of their variables, as encrypted configs; {keep} for each group."),
         "Who can read them: anyone who can inspect services and read configs. That includes passwords that you replace later.".to_owned(),
         format!("The key is a label of the service {KEY_SERVICE}, which runs no task. If you remove that service, all releases are lost."),
-        "A deploy by another tool is kept only if `pinnace wait`, `pinnace record` or an open console sees it work.".to_owned(),
+        "A deploy by another tool is kept only if `wait`, `record` or an open console sees it work.".to_owned(),
     ];
     for line in &terms {
         if json { session.out.remark(line) } else { session.out.say(line) }
@@ -53,10 +55,9 @@ pub(super) async fn enable(
         session.out.json(&json!({ "enabled": true, "keep": keep, "releases": kept, "not_stored": waiting }));
     } else if !waiting.is_empty() {
         let names = clean(&join_names(&waiting, 10));
-        session.out.remark(&format!(
-            "not stored yet: {names}; run `pinnace record{}` once they work and have settled",
-            session.option()
-        ));
+        session
+            .out
+            .remark(&format!("not stored yet: {names}; run {} once they work and have settled", Command::Record));
     }
     Ok(Exit::Done)
 }
@@ -94,7 +95,7 @@ pub(super) async fn remove(
     let numbers: std::collections::BTreeSet<u64> = numbers.iter().copied().collect();
     for &number in &numbers {
         if releases.find(number).is_none() && releases.skipped.iter().all(|skipped| skipped.number != number) {
-            return Err(usage(format!("{group} has no release {number}"), super::list_hint(session, group)));
+            return Err(usage(format!("{group} has no release {number}"), super::list_hint(group)));
         }
     }
     admit_journal_write(session, removal.ack_cluster.as_deref()).await?;

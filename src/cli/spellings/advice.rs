@@ -1,6 +1,7 @@
 //! Composes the command to run instead of one that pinnace does not carry out.
 
 use clap::{ArgAction, Command};
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use super::any_takes_value;
@@ -8,8 +9,9 @@ use super::table::{BY_FILE, IGNORED, Meaning, OF_SERVICE};
 
 /// Names the commands that do what was typed, on the same cluster.
 pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning: &Meaning, words: &[&str]) -> String {
+    let cluster = typed_cluster(global, words);
     let (mut chosen, edits) = match meaning {
-        Meaning::Advice(advice) => return (*advice).to_owned(),
+        Meaning::Advice(advice) => return cluster.sentence(advice),
         Meaning::LeftToDocker => return docker_command(global, spelling, words),
         Meaning::Shows(pattern) | Meaning::Runs(pattern) | Meaning::Writes(pattern) => (vec![(*pattern, "")], &[][..]),
         Meaning::Assigns(_) => (Vec::new(), &[][..]),
@@ -52,19 +54,24 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     if names.is_empty() {
         names.push("NAME");
     }
+    if sends_login && chosen.is_empty() && edits == OF_SERVICE {
+        chosen.push(("set @", ""));
+    }
     let mut lines = command_lines(command, &chosen, &names);
     for line in &mut lines {
-        if sends_login && ["apply", "redeploy", "rollback"].contains(&line[1].as_str()) {
+        if sends_login && ["apply", "redeploy", "rollback", "set"].contains(&line[1].as_str()) {
             line.push("--send-credentials".to_owned());
         }
         line.extend(flags.iter().map(|flag| (*flag).to_owned()));
     }
+
     // Half of what was asked for would be wrong advice.
     if lines.is_empty() || lines.iter().any(|line| command.clone().try_get_matches_from(line).is_err()) {
         return match meaning {
-            Meaning::Updates(edits) if *edits == OF_SERVICE => format!(
-                "`pinnace apply SERVICE --pin IMAGE` changes the image, and `pinnace set` variables and limits; for anything else, {BY_FILE}"
-            ),
+            Meaning::Updates(edits) if *edits == OF_SERVICE => cluster.sentence(&format!(
+                "`pinnace apply SERVICE --pin IMAGE` changes the image, and `pinnace set SERVICE --env-add NAME=VALUE` a variable; for anything else, {BY_FILE}"
+            )),
+            Meaning::Updates([("--replicas", _)]) => "see `pinnace scale --help`".to_owned(),
             Meaning::Writes(pattern) | Meaning::Assigns(pattern) => {
                 format!("see `pinnace {}--help`", pattern.split('@').next().unwrap_or_default())
             }
@@ -106,4 +113,16 @@ fn command_lines(command: &Command, chosen: &[(&str, &str)], names: &[&str]) -> 
         }
     }
     lines
+}
+
+/// Returns the cluster that a command line names, which clap has not read. After the verb, `-c` may be a stack file.
+fn typed_cluster(global: &[&str], typed: &[&str]) -> Invocation {
+    let global = global.iter().map(|word| if *word == "-c" { "--context" } else { word });
+    let words: Vec<&str> = global.chain(typed.iter().copied()).flat_map(|word| word.splitn(2, '=')).collect();
+    let cluster = words.windows(2).find_map(|pair| match pair[0] {
+        "--host" | "-H" => Some(Invocation::with_option("--host", pair[1])),
+        "--context" => Some(Invocation::with_option("--context", pair[1])),
+        _ => None,
+    });
+    cluster.unwrap_or_default()
 }

@@ -1,6 +1,7 @@
 //! What somebody who knows Docker, kubectl or helm types. A command that only reads is carried out. One that writes is answered with pinnace's own,
 //! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
 
+use self::table::{APPLY_FILE, SCALE_REPLICAS, SET_SETTINGS};
 use std::ffi::OsString;
 
 use clap::Command;
@@ -24,7 +25,7 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
     let of_kubernetes = find_of_kubernetes(command, &words, typed);
     let names = of_kubernetes
-        .map(|(_, _, rest)| kubernetes::names(rest, |flag| any_takes_value(command, flag)))
+        .map(|(_, _, rest)| kubernetes::names(rest, |flag| flag == "--replicas" || any_takes_value(command, flag)))
         .unwrap_or_default();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let found = match of_kubernetes {
@@ -82,9 +83,21 @@ fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]
         ["rollback", rest @ ..] if surplus_word(command, line).is_some_and(|word| word.parse::<u64>().is_ok()) => {
             Some(("rollback NAME N", &ROLLBACK_TO_NUMBER, rest))
         }
+        ["set", kind @ ("env" | "resources"), rest @ ..] if lacks_argument(command, line) || has_namespace(rest) => {
+            Some((if *kind == "env" { "set env" } else { "set resources" }, &SET_SETTINGS, rest))
+        }
+        ["apply", rest @ ..] if has_flag(rest, &["-f", "--filename", "-k"]) => Some(("apply -f", &APPLY_FILE, rest)),
+        ["scale", rest @ ..] if has_flag(rest, &["--replicas"]) => Some(("scale --replicas", &SCALE_REPLICAS, rest)),
+        ["top", "node" | "nodes" | "pod" | "pods", rest @ ..] if surplus_word(command, line).is_some() => {
+            Some(("top", &Meaning::Runs("top"), rest))
+        }
         ["logs", rest @ ..] if has_namespace(rest) => Some(("logs", &Meaning::Runs("logs"), rest)),
         _ => find(OF_KUBECTL, typed),
     }
+}
+
+fn has_flag(words: &[&str], flags: &[&str]) -> bool {
+    words.iter().any(|word| word.split('=').next().is_some_and(|flag| flags.contains(&flag)))
 }
 
 /// Returns whether a flag takes a value in the commands that others are answered with.

@@ -43,12 +43,21 @@ const OF_NODE: &[Edit] = &[
 
 pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FILE`";
 
+const REMOVE: &str =
+    "use `docker service rm`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`";
+
 /// The first spelling that matches counts.
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
 
-/// These two begin like commands of pinnace, and count only if those cannot take their arguments.
+/// These begin like commands of pinnace, and count only if those cannot take their arguments.
 pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("apply @ --pin %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
+
+pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy STACK -f FILE` deploys a stack file");
+pub(super) const SCALE_REPLICAS: Meaning = Meaning::Updates(&[("--replicas", "scale @=%")]);
+pub(super) const SET_SETTINGS: Meaning = Meaning::Advice(
+    "`pinnace set SERVICE --env-add NAME=VALUE` changes a variable, and `pinnace set SERVICE --limit-memory SIZE` a limit",
+);
 
 pub(super) const OF_KUBECTL: Spellings = &[
     (&["get pods", "get pod", "get po", "get tasks"], Meaning::Runs("tasks")),
@@ -75,8 +84,17 @@ pub(super) const OF_KUBECTL: Spellings = &[
     (&["rollout restart"], Meaning::Writes("redeploy @")),
     (
         &["rollout"],
-        Meaning::Advice("`pinnace apply --canary 1` holds an update after one task, and `pinnace resume` continues it"),
+        Meaning::Advice(
+            "`pinnace apply SERVICE --pin IMAGE --canary 1` holds an update after one task, and `pinnace resume SERVICE --continue` continues it",
+        ),
     ),
+    (&["label node", "label nodes"], Meaning::Advice("`pinnace node label NODE KEY=VALUE` labels a node")),
+    (&["edit", "patch", "label", "annotate", "expose", "replace"], Meaning::Advice(BY_FILE)),
+    (
+        &["delete pod", "delete pods", "delete po"],
+        Meaning::Advice("`pinnace redeploy SERVICE` replaces the tasks of a service"),
+    ),
+    (&["delete"], Meaning::Advice(REMOVE)),
     (&["cordon"], Meaning::Writes("node pause @")),
     (&["uncordon"], Meaning::Writes("node activate @")),
 ];
@@ -112,12 +130,7 @@ pub(super) const OF_DOCKER: Spellings = &[
         Meaning::Advice("open the console with `pinnace`, select the service, and press `s` for a shell"),
     ),
     (&["service create", "create", "run", "up", "compose"], Meaning::Advice(BY_FILE)),
-    (
-        &["service rm", "service remove", "rm"],
-        Meaning::Advice(
-            "use `docker service rm`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`",
-        ),
-    ),
+    (&["service rm", "service remove", "rm"], Meaning::Advice(REMOVE)),
     (&["stack rm", "stack remove", "stack down"], Meaning::LeftToDocker),
     (&["down"], Meaning::Advice("use `docker stack rm STACK`")),
     (&["secret ls", "secret inspect", "secret rm", "config ls", "config inspect", "config rm"], Meaning::LeftToDocker),

@@ -15,7 +15,8 @@ use pinnace_engine::docker::{Docker, EndpointInputs};
 use crate::cli::args::{Args, CompletionShell};
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::session::operator_credentials;
-use crate::cli::{Exit, Failure, Out, usage};
+use crate::cli::{Exit, Failure, usage};
+use crate::out::Printer;
 
 /// The environment variable by which the shell asks for completions.
 const VARIABLE: &str = "PINNACE_COMPLETE";
@@ -164,7 +165,7 @@ fn broken(error: &std::io::Error) -> Failure {
 }
 
 /// Prints the code that a shell sources to complete command lines of pinnace.
-pub fn print_script(out: &Out, shell: CompletionShell) -> Result<Exit, Failure> {
+pub fn print_script(out: &Printer, shell: CompletionShell) -> Result<Exit, Failure> {
     let name = match shell {
         CompletionShell::Bash => "bash",
         CompletionShell::Fish => "fish",
@@ -185,7 +186,7 @@ pub fn print_script(out: &Out, shell: CompletionShell) -> Result<Exit, Failure> 
 }
 
 /// Prints the manual page: all verbs with their options.
-pub fn print_manual(out: &Out) -> Result<Exit, Failure> {
+pub fn print_manual(out: &Printer) -> Result<Exit, Failure> {
     let page = manual().map_err(|error| broken(&error))?;
     out.line(page.trim_end());
     Ok(Exit::Done)

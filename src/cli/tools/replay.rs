@@ -6,13 +6,13 @@ use crate::cli::connect::session::offset;
 use crate::cli::{Exit, Failure, usage};
 use crate::console::replay;
 use crate::console::screen_recording::ScreenRecording;
-use crate::out::Out;
+use crate::out::Printer;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::saved_text::decode_lossy;
 use pinnace_engine::text_files::{FileKind, name_of, read_file};
 
 /// Plays what can be read of a recording.
-pub async fn run(out: &Out, file: &Path) -> Result<Exit, Failure> {
+pub async fn run(out: &Printer, file: &Path) -> Result<Exit, Failure> {
     let name = name_of(file);
     let refused = |why: String| usage(format!("cannot play {name}: {why}"), "record one with `pinnace --record FILE`");
     let bytes = read_file(file, FileKind::Recording).map_err(|error| refused(error.to_string()))?;

@@ -16,4 +16,5 @@ mod revisions;
 pub mod rollback;
 mod scaling;
 mod stack_files;
+mod ways_out;
 mod without_registry;

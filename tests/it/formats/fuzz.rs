@@ -119,7 +119,7 @@ fn no_input_breaks_a_reader() {
     assert!(results.iter().all(|is_good| *is_good), "see above");
 }
 
-/// The sample was sealed with another library, by the description in docs/reference/journal-format.md.
+/// The sample was sealed with another library, by the description in docs/development/journal-format.md.
 #[test]
 fn a_release_of_format_1_opens_whole() {
     let content = targets::open_release(include_bytes!("../../releases/v1.sealed"), false).unwrap();

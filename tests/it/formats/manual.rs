@@ -36,7 +36,9 @@ fn options(help: &str) -> BTreeSet<&str> {
 fn code() -> Vec<(String, String)> {
     let mut all = Vec::new();
     let pages = project_files().into_iter().filter(|file| file == "README.md" || file.starts_with("docs/"));
-    for page in pages.filter(|page| !["docs/releasing.md", "docs/reference/commands.md"].contains(&page.as_str())) {
+    for page in
+        pages.filter(|page| !["docs/development/releasing.md", "docs/reference/commands.md"].contains(&page.as_str()))
+    {
         for (nth, part) in read(&page).unwrap().split("```").enumerate() {
             let pieces: Vec<&str> = match part.strip_prefix("sh\n") {
                 _ if nth % 2 == 0 => part.split('`').skip(1).step_by(2).collect(),
@@ -162,7 +164,7 @@ fn each_key_of_the_manual_is_bound() {
                 && piece.parse::<KeySequence>().is_ok())
     };
     // These two pages name letters of the journal, and keys of a keymap to write.
-    let has_keys = |page: &str| !["docs/reference/journal-format.md", "docs/reference/keys.md"].contains(&page);
+    let has_keys = |page: &str| !["docs/development/journal-format.md", "docs/reference/keys.md"].contains(&page);
     let keys: Vec<_> = code().into_iter().filter(|(page, piece)| has_keys(page) && is_key(piece)).collect();
     let unbound: Vec<_> = keys.iter().filter(|(_, key)| !table.iter().any(|row| row.keys.contains(key))).collect();
     assert!(keys.len() > 50 && unbound.is_empty(), "{unbound:?}");

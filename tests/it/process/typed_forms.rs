@@ -88,12 +88,19 @@ fn hints(ended: &Ended) -> Vec<&str> {
 fn hints_run_as_they_are_printed() {
     let machine = Machine::start();
     for file in ["'my plan.plan'", "myplan", "shop", "./-x", "\"it's\""] {
-        let saved = machine.says(&format!("pinnace plan 'my stack' --pin odd=$A:2 --out {file}"), 0, "saved");
-        machine.says(&format!("unset DOCKER_HOST; {} --dry-run --verbose", hints(&saved)[0]), 0, "stack/my stack");
+        let saved = machine.says(
+            &format!("pinnace --host $DOCKER_HOST plan 'my stack' --pin odd=$A:2 --out {file}"),
+            0,
+            "saved",
+        );
+        machine.says(
+            &format!("export DOCKER_HOST=unix://$PWD/none.sock; {} --dry-run --verbose", hints(&saved)[0]),
+            0,
+            "stack/my stack",
+        );
     }
     machine.says("pinnace apply myplan --settle 0", 0, "Done in");
-    let stale = machine.says("pinnace apply myplan", 3, "stale");
-    machine.says(hints(&stale)[0], 0, "nothing to do");
+    machine.says("pinnace apply myplan", 3, "plan again with the command that saved it");
     machine.says("pinnace apply nosuch.plan", 2, "cannot read nosuch.plan");
     let failed =
         machine.says("pinnace apply odd --pin $A:crashes --settle 2 --on-failure stop --ack", 5, "is partly applied");

@@ -30,7 +30,7 @@ async fn run(operator: &Operator, line: &str, is_pipe: bool) -> (i32, String) {
     let transcript = if is_pipe { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
     let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
     // A user has neither the test's cluster nor its folder.
-    let screen = screen_of(&transcript.text()).replace(" --context given", "").replace("\ngiven ", "\nprod  ");
+    let screen = screen_of(&transcript.text()).replace("\ngiven ", "\nprod  ");
     (exit as i32, screen.replace("tests/guides/", ""))
 }
 

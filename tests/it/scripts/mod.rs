@@ -202,6 +202,10 @@ fn with_registries(docker: Docker, sim: &Arc<Sim>) -> Cluster {
 }
 
 fn with_dial(docker: Docker, dial: RegistryTransport) -> Cluster {
+    with_logins(docker, dial, CredentialStore::default())
+}
+
+fn with_logins(docker: Docker, dial: RegistryTransport, logins: CredentialStore) -> Cluster {
     let policy = ConnectionPolicy {
         insecure: vec![HUB.to_owned()],
         with_tls: None,
@@ -210,7 +214,7 @@ fn with_dial(docker: Docker, dial: RegistryTransport) -> Cluster {
         user_agent: String::new(),
         ..ConnectionPolicy::default()
     };
-    Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()))
+    Cluster::over(docker, RegistryClient::over(dial, policy, logins))
 }
 
 /// Returns the connector to the simulated registries.
@@ -330,7 +334,10 @@ impl Operator {
     /// Runs a verb until it ends or the hook kills it; after that nothing from it reaches the swarm.
     async fn run(&self, args: &[&str]) -> Said {
         let kept = Arc::default();
-        let words = [&["pinnace"], args].concat();
+        // Each hint has to repeat the cluster. Afterwards that is taken out, so that tests need not.
+        let names_cluster = args.iter().any(|word| ["--context", "--host", "--all"].contains(word));
+        let cluster: &[&str] = if names_cluster { &[] } else { &["--context", "given"] };
+        let words = [&["pinnace"], cluster, args].concat();
         let began = Instant::now();
         let verb = run_on(&words, Out::Kept(Arc::clone(&kept)), self.given.clone());
         let code = tokio::select! {
@@ -340,7 +347,11 @@ impl Operator {
             () = tokio::time::sleep(Duration::from_secs(3600)) => panic!("{} does not end", args.join(" ")),
         };
         let (out, err): (String, String) = kept.lock().unwrap().clone();
-        output::assert_hints_parse(&format!("{out}{err}"));
+        if !names_cluster {
+            output::hints::check(args, &format!("{out}{err}"), Some("given"));
+        }
+        let option = regex::Regex::new(r#" --context given( --config [^ `"\n]+)?"#).unwrap();
+        let [out, err] = [out, err].map(|text| option.replace_all(&text, "").into_owned());
         Said { code, out, err, args: args.join(" "), took: began.elapsed() }
     }
 

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use crate::finding::{Code, Finding};
 use crate::plan::Plan;
 use crate::text::clean;
+use crate::text::command::Command;
 use crate::text::fuzzy::nearest;
 
 /// `CODE` or `CODE:SERVICE`.
@@ -26,7 +27,7 @@ impl FromStr for Acknowledgement {
         let code =
             Code::named(name.trim()).ok_or_else(|| match nearest(name, Code::ALL.iter().map(|code| code.name())) {
                 Some(meant) => format!("no warning has this code; did you mean `{meant}`?"),
-                None => "no warning has this code; `pinnace check --explain all` lists them".to_owned(),
+                None => format!("no warning has this code; {} lists them", Command::ExplainFindings),
             })?;
         Ok(Self { code, service: service.map(str::to_owned) })
     }

@@ -3,36 +3,33 @@
 //! The matched texts are those of swarmkit's scheduler (`manager/scheduler/filter.go`).
 
 use crate::swarm::reason::{Reason, exit_code};
+use crate::text::command::Command;
+use crate::text::hint::Hint;
 
-pub(super) const ACTIVATE: &str = "activate the node: `docker node update --availability active NODE`";
+pub(super) fn activate() -> Hint {
+    "activate the node with " + Command::activate_a_node()
+}
 
-pub(super) fn for_pending(error: &str) -> Option<&'static str> {
+pub(super) fn for_pending(error: &str, service: &str) -> Option<Hint> {
     const KNOWN: [(&str, &str); 7] = [
-        (
-            "scheduling constraints not satisfied",
-            "activate a node that its constraints match (`docker node update --availability active NODE`), add the \
-             required label to a node, or remove the constraint (`docker service update --constraint-rm CONSTRAINT \
-             SERVICE`)",
-        ),
-        ("not available for new tasks", ACTIVATE),
+        ("scheduling constraints not satisfied", "activate or label a node, or remove the constraint"),
+        ("not available for new tasks", "activate a node"),
         ("insufficient resources", "free CPU or memory on its nodes, or lower its reservations"),
         ("unsupported platform", "pin an image that is built for its nodes' platform"),
-        (
-            "host-mode port already in use",
-            "another service, or its own old task, has the port: see `pinnace why SERVICE`",
-        ),
+        ("host-mode port already in use", "another service, or its own old task, has the port"),
         ("max replicas per node", "add a node, or raise the service's maximum of tasks per node"),
         ("missing plugin", "install the volume or network driver that it uses on its nodes"),
     ];
-    KNOWN.iter().find(|(words, _)| error.contains(words)).map(|(_, hint)| *hint)
+    let (_, advice) = KNOWN.iter().find(|(words, _)| error.contains(words))?;
+    Some(Hint::from(advice) + "; " + Command::WhyPending(service.to_owned()) + " shows what each node lacks")
 }
 
 pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
 
 /// `error` is a task's error, with or without its state before it.
-pub fn for_failure(error: &str) -> &'static str {
+pub fn for_failure(error: &str, service: &str) -> Hint {
     let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
-    match Reason::of(error) {
+    let advice = match Reason::of(error) {
         Reason::StartCancelled => "apply it again: the engine aborted a task's start, and the image is not to blame",
         Reason::NoAddress => "run fewer tasks in its networks, or move it to one with a larger subnet",
         Reason::Unhealthy => "its health check fails: check the service's logs",
@@ -43,8 +40,12 @@ pub fn for_failure(error: &str) -> &'static str {
         Reason::MissingBindSource => "create that folder on the node, or run the service where it exists",
         Reason::MissingSecret => "give the service a secret or config that exists",
         Reason::UnknownUser => "set a user that exists in the image",
-        Reason::Evicted => "check the node's labels and availability: `docker node inspect NODE`",
-        Reason::Pull => "the node could not get the image: run `pinnace check` for the likely reason",
+        Reason::Evicted => "check the node's labels and availability",
+        Reason::Pull => {
+            return "the node could not get the image: "
+                + Command::Check(service.to_owned())
+                + " gives the likely reason";
+        }
         Reason::NotStarted => "the image lacks what the service's command needs: look at its entry point",
         Reason::PortTaken => "free that port on the node, or publish another one",
         Reason::Volume => "check the volume's options, and that the node reaches its server",
@@ -52,7 +53,8 @@ pub fn for_failure(error: &str) -> &'static str {
         Reason::Network => "the node could not connect the task to its network: look at the log of that node's engine",
         Reason::DiskFull => "free disk space on the node",
         Reason::ContainerLost | Reason::Other => "look at the service's tasks and logs",
-    }
+    };
+    advice.into()
 }
 
 #[cfg(test)]
@@ -61,7 +63,7 @@ mod tests {
 
     #[test]
     fn every_reason_of_the_scheduler_has_its_help() {
-        let other = for_pending("something new");
+        let other = for_pending("something new", "api");
         for reason in [
             "no suitable node (scheduling constraints not satisfied on 3 nodes)",
             "no suitable node (1 node not available for new tasks)",
@@ -71,13 +73,13 @@ mod tests {
             "no suitable node (max replicas per node limit exceed)",
             "no suitable node (missing plugin on 3 nodes)",
         ] {
-            assert_ne!(for_pending(reason), other, "{reason}");
+            assert_ne!(for_pending(reason, "api"), other, "{reason}");
         }
     }
 
     #[test]
     fn every_known_failure_has_its_help() {
-        let other = for_failure("something new");
+        let other = for_failure("something new", "api");
         for why in [
             "rejected: No such image: r/a:1",
             "failed: task: non-zero exit (1)",
@@ -87,9 +89,11 @@ mod tests {
             "failed: starting container failed: unable to find user nosuchuser",
             "rejected: assigned node no longer meets constraints",
         ] {
-            assert_ne!(for_failure(why), other, "{why}");
-            assert_eq!(for_failure(why), for_failure(why.split_once(": ").unwrap().1));
+            assert_ne!(for_failure(why, "api"), other, "{why}");
+            assert_eq!(for_failure(why, "api"), for_failure(why.split_once(": ").unwrap().1, "api"));
         }
-        assert!(for_failure("task: non-zero exit (137): dockerexec: unhealthy container").contains("health check"));
+        assert!(
+            for_failure("task: non-zero exit (137): dockerexec: unhealthy container", "api").contains("health check")
+        );
     }
 }

@@ -3,9 +3,11 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::failure_hints::{ACTIVATE, for_pending};
+use super::failure_hints::{activate, for_pending};
 use crate::plan::GateWait;
 use crate::swarm::{Availability, HealthState, NodeState, TaskState};
+use crate::text::command::Command;
+use crate::text::hint::Hint;
 use crate::text::name_list::{join_names, plural};
 use crate::time::{age, span};
 
@@ -133,22 +135,26 @@ impl Wait {
     }
 
     /// Returns what helps if the wait does not end.
-    pub fn hint(&self) -> &'static str {
+    pub fn hint(&self, service: &str) -> Hint {
         const OTHERWISE: &str = "check the service's tasks and the logs of the node's engine";
-        match self {
+        let advice = match self {
             Self::Scheduler(error)
             | Self::Moved { successor: Successor::Fails { error, .. } | Successor::Unplaced { error }, .. } => {
-                for_pending(error).unwrap_or(OTHERWISE)
+                return for_pending(error, service).unwrap_or_else(|| OTHERWISE.into());
             }
             Self::Tasks { next: Some(NextTask::In { state, .. }), .. } => match state {
-                TaskState::New => "one of its networks likely has no free address: `pinnace why SERVICE` names them",
+                TaskState::New => {
+                    return "one of its networks likely has no free address: "
+                        + Command::WhyPending(service.to_owned())
+                        + " names them";
+                }
                 TaskState::Preparing => "check that node's connection to the registry: speed and name resolution",
                 TaskState::Starting => "its health check does not pass: check its logs and the health check command",
                 _ => OTHERWISE,
             },
-            Self::OldTaskKept { .. } => ACTIVATE,
+            Self::OldTaskKept { .. } => return activate(),
             Self::Tasks { next: Some(NextTask::Unheard(_)), .. } | Self::EndingUnheard { .. } => {
-                "check the node and its network: `docker node ls`"
+                return "check the node and its network; " + Hint::nodes();
             }
             Self::Tasks { next: Some(NextTask::AfterOldTask), .. }
             | Self::OldTaskStops { .. }
@@ -160,7 +166,8 @@ impl Wait {
             Self::Gate(GateWait::Site(_)) => "check the proxy, and its way to the service",
             Self::MonitorPeriod => "nothing to do: the engine waits for the service's monitor period and delay",
             _ => OTHERWISE,
-        }
+        };
+        advice.into()
     }
 
     /// Words it for a place where nothing else says that the step waits.

@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::NextStep;
 use super::erring::Erring;
-use super::model::{NextStep, Remedy};
-use super::next_step::{free_space, remedy};
+use super::next_step::{free_space, step};
 use crate::image::registry::FactQuery;
 use crate::swarm::{Database, HealthState, Service};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{clean, join_names};
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
@@ -95,9 +97,9 @@ fn data_left(world: &World, service: &Service) -> Option<Concern> {
     let moved = exposure.move_from_data()?;
     let from = moved.from;
     let when = if exposure.choices().contains(from) { String::new() } else { format!("once {from} takes tasks, ") };
-    let next = remedy(
+    let next = step(
         format!("{when}move {} back to its data", service.name),
-        Remedy::Constrain(service.name.clone(), format!("node.hostname=={from}")),
+        Command::Set(service.name.clone(), vec![Flag::ConstraintAdd(format!("node.hostname=={from}"))]),
     );
     Some(Concern::new(ConcernKind::DataLeft, &describe_move(exposure, &moved), next))
 }
@@ -127,12 +129,12 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
     let name = &service.name;
     let memory = usage.memory(service.memory_limit);
     if memory.is_at_limit {
-        let next = remedy("raise the memory limit", Remedy::RaiseLimit(name.clone()));
+        let next = step("raise the memory limit", Command::Set(name.clone(), vec![Flag::LimitMemory]));
         all.push(Concern::new(ConcernKind::MemoryLimit, &format!("is near its memory limit ({})", memory.text), next));
     }
     let cpu = usage.cpu(service.cpu_limit);
     if cpu.is_at_limit {
-        let next = remedy("raise the CPU limit", Remedy::RaiseCpuLimit(name.clone()));
+        let next = step("raise the CPU limit", Command::Set(name.clone(), vec![Flag::LimitCpu]));
         all.push(Concern::new(ConcernKind::CpuLimit, &format!("is at its CPU limit ({})", cpu.text), next));
     }
     all

@@ -12,7 +12,8 @@ pub mod placement;
 pub mod running_logs;
 pub mod spread;
 
-pub use model::{Diagnosis, DiagnosisSuspect, NextStep, Remedy, SuspectKind};
+pub use model::{Diagnosis, DiagnosisSuspect, SuspectKind};
+pub use next_step::NextStep;
 
 /// The most other services that are looked at for one service.
 const NEIGHBOURS: usize = 32;

@@ -1,5 +1,6 @@
 //! A diagnosis, as `why`, `status` and a failed change print it.
 
+use super::next_step::NextStep;
 use serde::{Deserialize, Serialize};
 
 /// What is wrong with a service or a node, why, and what to do.
@@ -64,36 +65,6 @@ pub enum SuspectKind {
     Restarts,
     #[serde(other)]
     Unknown,
-}
-
-/// The next step in a [`Diagnosis`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
-#[display("{text}{}{command}", if command.is_empty() { "" } else { ": " })]
-pub struct NextStep {
-    /// The instruction.
-    pub text: String,
-    /// The command that does it; empty if no single command does.
-    pub command: String,
-    #[serde(skip)]
-    pub remedy: Option<Remedy>,
-}
-
-/// A next step that the console has a key for, with the name of its service or node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Remedy {
-    RollBack(String),
-    Start(String, u64),
-    ReadLog(String),
-    ChooseRevision(String),
-    RaiseLimit(String),
-    RaiseCpuLimit(String),
-    /// With the constraint to add.
-    Constrain(String, String),
-    MeasureNodes(String),
-    SeePlacement(String),
-    Redeploy(String),
-    Pause(String),
-    Activate(String),
 }
 
 impl DiagnosisSuspect {

@@ -1,35 +1,60 @@
-//! Makes the next step of a diagnosis, with the command that takes it.
+//! The next step of a diagnosis, with the command that takes it.
 
-use super::model::{NextStep, Remedy};
-use crate::text::{clean, quoted};
+use serde::{Deserialize, Serialize};
+
+use crate::text::clean;
+use crate::text::command::Command;
+
+/// The next step in a [`Diagnosis`](super::Diagnosis).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NextStep {
+    /// The instruction.
+    pub text: String,
+    /// The command that does it; empty if no single command does.
+    #[serde(with = "as_line")]
+    pub command: Option<Command>,
+}
+
+impl NextStep {
+    /// Returns its command line; empty if it has none.
+    pub fn line(&self) -> String {
+        self.command.as_ref().map(Command::line).unwrap_or_default()
+    }
+}
+
+impl std::fmt::Display for NextStep {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.command {
+            Some(command) => write!(out, "{}: {command}", self.text),
+            None => out.write_str(&self.text),
+        }
+    }
+}
 
 pub(super) fn advice(text: impl AsRef<str>) -> NextStep {
-    NextStep { text: clean(text.as_ref()), command: String::new(), remedy: None }
+    NextStep { text: clean(text.as_ref()), command: None }
 }
 
-pub(super) fn step(text: impl AsRef<str>, command: &str, argument: &str) -> NextStep {
-    NextStep { command: format!("{command} {}", quoted(argument)), ..advice(text) }
-}
-
-pub(super) fn remedy(text: impl AsRef<str>, remedy: Remedy) -> NextStep {
-    let (verb, argument) = match &remedy {
-        Remedy::RollBack(name) => ("rollback", name),
-        Remedy::Start(name, count) => ("scale", &format!("{name}={count}")),
-        Remedy::ReadLog(name) => ("logs", name),
-        Remedy::ChooseRevision(name) => ("history", name),
-        Remedy::RaiseLimit(name) => ("set --limit-memory SIZE", name),
-        Remedy::RaiseCpuLimit(name) => ("set --limit-cpu CPUS", name),
-        Remedy::MeasureNodes(name) => ("why --all-nodes", name),
-        Remedy::Constrain(name, rule) => (&*format!("set {} --constraint-add", quoted(name)), rule),
-        Remedy::SeePlacement(name) => ("why", name),
-        Remedy::Redeploy(name) => ("redeploy", name),
-        Remedy::Pause(name) => ("node pause", name),
-        Remedy::Activate(name) => ("node activate", name),
-    };
-    let next = step(text, &format!("pinnace {verb}"), argument);
-    NextStep { remedy: Some(remedy), ..next }
+pub(super) fn step(text: impl AsRef<str>, command: Command) -> NextStep {
+    NextStep { command: Some(command), ..advice(text) }
 }
 
 pub(super) fn free_space(nodes: &str) -> NextStep {
     advice(format!("free space on {nodes}; `docker system df` there shows what uses it"))
+}
+
+mod as_line {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use super::Command;
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub fn serialize<S: Serializer>(command: &Option<Command>, out: S) -> Result<S::Ok, S::Error> {
+        out.serialize_str(&command.as_ref().map(Command::line).unwrap_or_default())
+    }
+
+    pub fn deserialize<'a, D: Deserializer<'a>>(input: D) -> Result<Option<Command>, D::Error> {
+        let line = String::deserialize(input)?;
+        Ok((!line.is_empty()).then_some(Command::Line(line)))
+    }
 }

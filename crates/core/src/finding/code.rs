@@ -256,7 +256,7 @@ codes! {
     NodeNotReady = "node-not-ready", "error if no other node is left, warning for global services":
         "A node that would run the service is down, paused or drained: the old task would stop, and the new one stay pending.";
         "mgr-3 (ready, pause) accepts no new tasks: the old task would stop and the new one stay pending";
-        "Make the node available first: `docker node update --availability active NODE`.";
+        "Make the node available first: `pinnace node activate NODE`.";
         "observed on Docker Engine 20.10";
     SecretMissing = "secret-missing", "error":
         "The service's spec names a secret or a config that was removed. The engine refuses every update of this spec.";

@@ -8,7 +8,7 @@ use std::fmt;
 pub use code::Code;
 use serde::{Deserialize, Serialize};
 
-use crate::text::{Hint, quoted};
+use crate::text::Hint;
 
 /// The severity of a finding; the order of the variants is the display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
@@ -87,7 +87,7 @@ impl Finding {
     /// Sets a hint with a command. `words` gets the name of its only service, or a placeholder for several.
     pub(crate) fn service_hint<H: Into<Hint>>(self, words: impl Fn(&str) -> H) -> Self {
         match &self.services[..] {
-            [only] => Self { hint: words(&quoted(only)).into(), shared_hint: Some(words("SERVICE").into()), ..self },
+            [only] => Self { hint: words(only).into(), shared_hint: Some(words("SERVICE").into()), ..self },
             _ => self.hint(words("SERVICE")),
         }
     }
@@ -201,7 +201,7 @@ mod tests {
         let hint = |services: &[&str]| {
             let findings = services.iter().map(|name| {
                 let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").on([(*name).to_owned()]);
-                finding.service_hint(|name| format!("`pinnace redeploy {name}`"))
+                finding.service_hint(|name| crate::text::command::Command::Redeploy(name.to_owned(), Vec::new()))
             });
             gathered(findings.collect()).remove(0).hint.to_string()
         };

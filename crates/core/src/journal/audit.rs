@@ -10,6 +10,7 @@ use super::{ChangeTicket, LABEL_GROUP, LABEL_V, LOG, RECORD, TICKET};
 use crate::change::ChangeRecord;
 use crate::plan::{PlanKind, VERSION};
 use crate::swarm::{ChangeId, GroupKey};
+use crate::text::command::Command;
 use crate::time::Time;
 
 /// The size from which a log is larger than any that pinnace writes, in bytes.
@@ -320,7 +321,8 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 JournalRepair::Keep("nothing needs to be done: it is removed with the other old changes".to_owned())
             }
             None => JournalRepair::Keep(format!(
-                "run `pinnace journal repair` where it was started (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, fix its services, and remove it with {}",
+                "run {} where it was started (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, fix its services, and remove it with {}",
+                Command::ShowJournalRepair,
                 ticket.labels.by,
                 self.place.remove(&format!("{TICKET}{}.{}", ticket.group_hash, ticket.seq))
             )),

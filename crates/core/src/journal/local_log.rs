@@ -2,7 +2,7 @@
 //!
 //! The local log is the second place that records a change; the first is the swarm's own store. If both
 //! know a change, the swarm's ticket is authoritative for state and order, and the local log adds the
-//! details. The protocol is described in `docs/reference/journal-format.md`.
+//! details. The protocol is described in `docs/development/journal-format.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! The journal: tickets, records and local log events, folded into the history of a group.
 //!
-//! The protocol is described in `docs/reference/journal-format.md`. This module only defines values; the engine crate reads
+//! The protocol is described in `docs/development/journal-format.md`. This module only defines values; the engine crate reads
 //! and writes them.
 
 mod audit;

@@ -7,7 +7,9 @@ use crate::history::earlier;
 use crate::image::registry::typed_tag::TypedTag;
 use crate::image::registry::{FactQuery, Facts};
 use crate::pins::{MANIFEST, PinScope, covers};
+use crate::reference::commit::DIGITS;
 use crate::reference::commit::{is_short_form, may_be_shortened};
+use crate::reference::is_hex;
 use crate::reference::{Digest, ImageRef, digest_of, is_shown_as, with_short_digest};
 use crate::swarm::GroupKey;
 use crate::text::Problem;
@@ -40,6 +42,18 @@ pub enum UnlistedWord {
     Repository,
     /// A tag that is mistyped. Beside the list of a repository's tags, nobody means Docker Hub.
     Tag,
+}
+
+impl UnlistedWord {
+    /// Says what a text means in the pin of services with these images. Only their own name is a repository without a tag.
+    pub fn in_pin(text: &str, known: &[String]) -> Self {
+        let images = parsed(known);
+        let is_reference = text.contains([':', '@']) || images.iter().any(|image| image.name() == text);
+        // The plan says that a commit needs more digits.
+        let has_commits = images.iter().any(|image| image.tag.as_deref().is_some_and(may_be_shortened));
+        let is_cut_short = has_commits && is_hex(text) && text.len() < DIGITS;
+        if is_reference || is_cut_short || images.is_empty() { Self::Repository } else { Self::Tag }
+    }
 }
 
 /// Lists the images that the services of a pin have and had.
@@ -139,7 +153,12 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
 
     let may_be_own = name.is_some() && found.iter().all(|image| image != text && image.ends_with(&format!(":{typed}")));
     match &found[..] {
-        [] => Completed::Is(text.to_owned()),
+        [] => match images.first() {
+            Some(present) if word == UnlistedWord::Tag && name.is_none() => {
+                Completed::Is(format!("{}:{typed}", present.repository()))
+            }
+            _ => Completed::Is(text.to_owned()),
+        },
         _ if may_be_own && !facts.image(text).answered() => {
             Completed::Needs([FactQuery::Image(text.to_owned())].into())
         }

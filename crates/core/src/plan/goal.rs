@@ -46,6 +46,8 @@ pub enum Goal {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         spreads: bool,
     },
+    /// The rest of an update that Docker has paused.
+    Finish { group: GroupKey, service: String },
     /// A resolution of drift: the services return to their pins, or their images become the pins.
     Drift {
         group: GroupKey,
@@ -92,6 +94,7 @@ impl Goal {
             Self::Pins { group, .. }
             | Self::Back { group, .. }
             | Self::Redeploy { group, .. }
+            | Self::Finish { group, .. }
             | Self::Drift { group, .. }
             | Self::Permanent { group }
             | Self::Deploy { group, .. }

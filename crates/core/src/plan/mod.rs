@@ -10,6 +10,7 @@ mod hotfix;
 mod model;
 mod options;
 mod proposal;
+mod routine;
 mod saved;
 mod schedule;
 mod scope;
@@ -23,7 +24,8 @@ pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
 pub(crate) use format::{
-    DEPLOY_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION, TAGGED_VERSION, VERIFIED_VERSION,
+    DEPLOY_VERSION, FINISH_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION, TAGGED_VERSION,
+    VERIFIED_VERSION,
 };
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};

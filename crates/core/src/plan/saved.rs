@@ -42,8 +42,8 @@ impl SavedPlanError {
     /// Returns the remediation, for display.
     pub fn hint(&self) -> &'static str {
         match self {
-            Self::Newer(_) => "use that version, or plan again with `pinnace plan GROUP --out FILE`",
-            _ => "plan again with `pinnace plan GROUP --out FILE`",
+            Self::Newer(_) => "use that version, or plan again with the command that saved it",
+            _ => "plan again with the command that saved it",
         }
     }
 }

@@ -58,6 +58,9 @@ impl Plan {
         let to =
             shared_target(&steps).filter(|_| names_target).map(|target| format!(" to {target}")).unwrap_or_default();
         match self.kind {
+            PlanKind::Redeploy if self.steps.iter().any(Step::finishes_update) => {
+                format!("Finish the update of {subject}")
+            }
             PlanKind::Redeploy => format!("Redeploy {subject}"),
             PlanKind::Scale => format!("Scale {subject}{to}"),
             PlanKind::Rollback

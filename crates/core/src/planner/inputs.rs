@@ -157,7 +157,7 @@ fn kind_of(goal: &Goal, history: &GroupHistory) -> PlanKind {
         }
         Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
         Goal::Pins { .. } | Goal::Permanent { .. } | Goal::Deploy { .. } | Goal::Drift { .. } => PlanKind::Pin,
-        Goal::Redeploy { .. } => PlanKind::Redeploy,
+        Goal::Redeploy { .. } | Goal::Finish { .. } => PlanKind::Redeploy,
         Goal::Nodes { .. } | Goal::Labels { .. } => PlanKind::Nodes,
         Goal::Scale { .. } => PlanKind::Scale,
     }

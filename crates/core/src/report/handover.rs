@@ -19,6 +19,7 @@ use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode, Task};
+use crate::text::command::Command;
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, cut};
 use crate::text::sentence::statement;
@@ -251,7 +252,7 @@ impl Handover {
             let _ = match more {
                 _ if count == 0 => writeln!(text, "{none}"),
                 0 => Ok(()),
-                _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
+                _ => writeln!(text, "- and {more} more; {} has all", Command::Report),
             };
         }
         if let Some(unread) = running_logs::describe_unread(&self.unread_logs) {

@@ -9,6 +9,7 @@ use crate::history::{DockerRollback, Outages, Together};
 use crate::plan::Direction;
 use crate::rollout::{assess_image, assess_start};
 use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, ServiceId, UpdateState};
+use crate::text::command::Command;
 use crate::time::Time;
 use crate::timeline::limits::{RECENT, SLACK};
 use crate::timeline::{RepairWatch, Run, RunState, Surplus, Workload};
@@ -93,9 +94,10 @@ impl AwaitedDeploy {
             return Standing::Failed("it was removed".to_owned());
         };
         if service.is_held() {
-            return Standing::Failed(
-                "its rollout is held after a canary; `pinnace status` says how to continue".to_owned(),
-            );
+            return Standing::Failed(format!(
+                "its rollout is held after a canary; {} says how to continue",
+                Command::Status(Some(service.name.clone()))
+            ));
         }
         let mut seen = service.clone();
         seen.view_rollback_as_update();

@@ -84,7 +84,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else {
                 "watch the updated services"
             };
-            format!("{first}; to apply the rest, run the same `pinnace deploy` again")
+            format!("{first}; to apply the rest, run the same deploy again")
         }
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);

@@ -7,7 +7,8 @@
 use crate::image::refusal;
 use crate::image::registry::{Fact, LookupError, ResolvedImage};
 use crate::reference::{ImageRef, Platform};
-use crate::text::{Control, Hint, Problem};
+use crate::text::command::Flag;
+use crate::text::{Hint, Problem};
 
 /// The look-ups of an image that a diagnosis is based on.
 #[derive(Clone, Debug)]
@@ -29,9 +30,7 @@ pub struct AssignedNode {
 
 /// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
 fn send_credentials() -> Hint {
-    let option =
-        Hint::from("`--send-credentials` (`--with-registry-auth` in a deploy)").in_console(Control::Credentials);
-    "plan again with " + option + ", so that yours replace the service's"
+    "plan again with " + Flag::SendCredentials + ", so that yours replace the service's"
 }
 
 /// Returns the likely cause and its remediation; `None` if nothing is known about the image.

@@ -12,6 +12,7 @@ use crate::swarm::{
     TaskState, TemplateParts, UpdateState, admits, candidates, share_slot, shared_database,
 };
 use crate::text::Problem;
+use crate::text::quoted;
 use crate::time::{Time, span};
 use crate::timeline::limits::SLACK;
 use crate::timeline::{Run, RunState, Setting, Timeline, Workload};
@@ -162,14 +163,17 @@ impl<'a> ServiceObservation<'a> {
     /// Describes a task's failure: state, node and error.
     pub fn describe(&self, task: &Task) -> Problem {
         if let Some(fault) = self.engine_fault(task) {
-            return Problem::new(fault, for_failure(&task.error));
+            return Problem::new(fault, for_failure(&task.error, &self.service.name));
         }
         let problem = match (&task.state, task.error.as_str()) {
             (TaskState::Complete, _) if self.timeline().workload != Workload::Server => {
                 let time = span(monitor_time(&self.service.policy));
                 Problem::new(
                     format!("it exited with code 0, and within {time} the engine counts that as a failure"),
-                    "if its tasks are meant to end, run `docker service update --update-failure-action continue SERVICE` first",
+                    format!(
+                        "if its tasks are meant to end, run `docker service update --update-failure-action continue {}` first",
+                        quoted(&self.service.name)
+                    ),
                 )
             }
             // The engine reports both as `complete`, without an error.
@@ -177,8 +181,8 @@ impl<'a> ServiceObservation<'a> {
                 "it exited with code 0, but should keep running",
                 "either the engine stopped it for a failed health check, or it ended on its own: check the service's logs and the health check of its spec or image",
             ),
-            (_, "") => Problem::new(task.message.as_str(), for_failure(&task.message)),
-            (_, error) => Problem::new(error, for_failure(error)),
+            (_, "") => Problem::new(task.message.as_str(), for_failure(&task.message, &self.service.name)),
+            (_, error) => Problem::new(error, for_failure(error, &self.service.name)),
         };
         let on = if task.node.is_some() { format!(" on {}", self.host(task)) } else { String::new() };
         match Reason::of(&task.error) {
@@ -204,7 +208,7 @@ impl<'a> ServiceObservation<'a> {
     /// Returns what the engine says about the update.
     pub(crate) fn message(&self) -> Problem {
         let message = self.service.update.as_ref().map_or("", |update| &update.message);
-        Problem::new(message, for_failure(message))
+        Problem::new(message, for_failure(message, &self.service.name))
     }
 
     pub(crate) fn silent_node(&self, task: &Task) -> SilentNode {

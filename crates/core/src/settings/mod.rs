@@ -20,7 +20,6 @@ pub use self::guards::{ClusterGuard, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
 use crate::reference::ImageRef;
 use crate::swarm::ControlPlaneSettings;
-use crate::text::sanitize::quoted;
 use crate::text::source_text::WARNINGS;
 pub use crate::text::source_text::{ConfigWarning, SourceText};
 use crate::text::toml_entry::{TomlEntry, keep, read_each};
@@ -310,18 +309,6 @@ impl Settings {
             }
         }
     }
-}
-
-/// Returns the options by which a command line selects a cluster, by its name, and its journal; empty for Docker's default
-/// context and a journal in the swarm.
-pub fn cluster_option(name: &str, has_local_journal: bool) -> String {
-    let journal = if has_local_journal { " --journal disk" } else { "" };
-    let cluster = match name {
-        "default" => String::new(),
-        address if address.contains("://") => format!(" --host {}", quoted(address)),
-        name => format!(" --context {}", quoted(name)),
-    };
-    format!("{cluster}{journal}")
 }
 
 fn cluster(entry: &TomlEntry<'_>, warnings: &mut Vec<ConfigWarning>) -> Result<ClusterSettings, ConfigWarning> {

@@ -1,56 +1,20 @@
-//! What an operator can do next. Verbs, logs and the journal get commands and flags; the console gets its own keys.
+//! A sentence that says what to do next, with its commands as values.
 
-use std::fmt;
 use std::ops::Add;
 
 use derive_more::{Deref, Display, Into};
 use serde::{Deserialize, Serialize};
 
-/// What a key of the console does. The keymap decides which key that is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Control {
-    AcceptDrift,
-    AcceptUnverified,
-    Candidates,
-    CopyFix,
-    Credentials,
-    History,
-    Inspect,
-    Login,
-    Logs,
-    MakePermanent,
-    MarkAll,
-    MoveUnitDown,
-    Override,
-    Rollback,
-    SetReplicas,
-    StopFirst,
-    ToPin,
-    ToggleFold,
-    Variables,
-    Via,
-    WholeDeploy,
-}
-
-impl Control {
-    /// Names its key in the console, and this command or flag elsewhere.
-    pub fn or(self, command: impl fmt::Display) -> Hint {
-        Hint::from(format!("`{command}`")).in_console(self)
-    }
-
-    /// Says `press KEY` in the console, and `add FLAG` elsewhere.
-    pub(crate) fn press_or_add(self, flag: &str) -> Hint {
-        Hint::from("add ").in_console("press ") + self.or(flag)
-    }
-}
+use super::command::{Command, Flag};
 
 #[derive(Clone, Debug)]
 pub enum HintPiece {
     Text(String),
-    Key(Control),
+    Command(Command),
 }
 
-/// A hint, put together with `+`. As a string, and when it is stored, it is the text for verbs.
+/// A hint, put together with `+`. It has to read well with a key in place of each command. As a string, and when it is stored, it is
+/// only text.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, Display, Deref, Into)]
 #[serde(transparent)]
 #[display("{text}")]
@@ -58,63 +22,49 @@ pub struct Hint {
     #[deref(forward)]
     #[into]
     text: String,
-    /// `None` if the console shows the same text.
+    /// `None` if it is only text.
     #[serde(skip)]
-    console: Option<Vec<HintPiece>>,
+    pieces: Option<Vec<HintPiece>>,
 }
 
 impl Hint {
-    /// Gives the console other words.
-    pub(crate) fn in_console(self, other: impl Into<Self>) -> Self {
-        Self { console: Some(other.into().pieces()), ..self }
-    }
-
-    /// Returns what the console shows.
     pub fn pieces(&self) -> Vec<HintPiece> {
-        self.console.clone().unwrap_or_else(|| vec![HintPiece::Text(self.text.clone())])
+        self.pieces.clone().unwrap_or_else(|| vec![HintPiece::Text(self.text.clone())])
     }
 
-    pub fn logs(service: &str) -> Self {
-        Control::Logs.or(format!("pinnace logs {service}"))
+    /// Returns its first command.
+    pub fn command(&self) -> Option<&Command> {
+        let mut pieces = self.pieces.iter().flatten();
+        pieces.find_map(|piece| if let HintPiece::Command(command) = piece { Some(command) } else { None })
     }
 
     pub fn server_logs(service: &str) -> Self {
-        Self::logs(service) + " shows its server's log"
+        Command::Logs(service.to_owned()) + " shows its server's log"
+    }
+
+    pub fn cause(service: &str) -> Self {
+        Command::Why(service.to_owned()) + " shows the cause"
+    }
+
+    pub(crate) fn nodes() -> Self {
+        Command::Nodes + " lists the nodes"
+    }
+
+    pub fn changes() -> Self {
+        Command::History(None) + " lists the changes"
     }
 
     pub(crate) fn earlier_failure(service: &str) -> Self {
         "find the reason first, in the history ("
-            + Self::history(service)
+            + Command::History(Some(service.to_owned()))
             + ") and the logs ("
-            + Self::logs(service)
+            + Command::Logs(service.to_owned())
             + ")"
     }
 
-    pub(crate) fn history(service: &str) -> Self {
-        Control::History.or(format!("pinnace history {service}"))
-    }
-
-    pub(crate) fn revisions(service: &str) -> Self {
-        Control::Candidates.or(format!("pinnace history {service}"))
-    }
-
-    pub(crate) fn rollback(service: &str) -> Self {
-        Control::Rollback.or(format!("pinnace rollback {service}"))
-    }
-
-    pub fn set_variable() -> Self {
-        Self::from("`pinnace set`").in_console(Self::from(Control::Variables) + " on the service")
-    }
-
-    /// Names what gives the lines that make a change permanent. The command knows them only once the change is made.
+    /// The command knows the lines only once the change is made.
     pub(crate) fn permanent_fix(target: &str) -> Self {
-        Self::from(format!("once this has run, `pinnace pins {target} --permanent` prints"))
-            .in_console(Self::from(Control::CopyFix) + " copies")
-    }
-
-    /// Adds the way to log in that only the console has.
-    pub(crate) fn or_log_in(self) -> Self {
-        self + Self::default().in_console(Self::from(", or press ") + Control::Login + " to log in")
+        "afterwards, " + Command::PermanentFix(target.to_owned()) + " gives"
     }
 }
 
@@ -129,7 +79,7 @@ impl Eq for Hint {}
 
 impl From<String> for Hint {
     fn from(text: String) -> Self {
-        Self { text, console: None }
+        Self { text, pieces: None }
     }
 }
 
@@ -139,9 +89,15 @@ impl<T: AsRef<str> + ?Sized> From<&T> for Hint {
     }
 }
 
-impl From<Control> for Hint {
-    fn from(control: Control) -> Self {
-        Self { text: String::new(), console: Some(vec![HintPiece::Key(control)]) }
+impl From<Command> for Hint {
+    fn from(command: Command) -> Self {
+        Self { text: command.to_string(), pieces: Some(vec![HintPiece::Command(command)]) }
+    }
+}
+
+impl From<Flag> for Hint {
+    fn from(flag: Flag) -> Self {
+        Command::With(flag).into()
     }
 }
 
@@ -150,7 +106,23 @@ impl<T: Into<Self>> Add<T> for Hint {
 
     fn add(self, next: T) -> Self {
         let next = next.into();
-        Self { console: Some([self.pieces(), next.pieces()].concat()), text: self.text + &next.text }
+        Self { pieces: Some([self.pieces(), next.pieces()].concat()), text: self.text + &next.text }
+    }
+}
+
+impl<T: Into<Hint>> Add<T> for Command {
+    type Output = Hint;
+
+    fn add(self, next: T) -> Hint {
+        Hint::from(self) + next
+    }
+}
+
+impl<T: Into<Hint>> Add<T> for Flag {
+    type Output = Hint;
+
+    fn add(self, next: T) -> Hint {
+        Hint::from(self) + next
     }
 }
 
@@ -158,6 +130,22 @@ impl Add<Hint> for &str {
     type Output = Hint;
 
     fn add(self, next: Hint) -> Hint {
+        Hint::from(self) + next
+    }
+}
+
+impl Add<Command> for &str {
+    type Output = Hint;
+
+    fn add(self, next: Command) -> Hint {
+        Hint::from(self) + next
+    }
+}
+
+impl Add<Flag> for &str {
+    type Output = Hint;
+
+    fn add(self, next: Flag) -> Hint {
         Hint::from(self) + next
     }
 }

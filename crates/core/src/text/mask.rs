@@ -138,8 +138,24 @@ fn whole<'a>(text: &'a str, secret: &'a str) -> impl Iterator<Item = Range<usize
     })
 }
 
+/// Masks some lines of a program with these variables (`NAME=value`) and this command.
+pub fn masked_lines(lines: &[String], variables: &[String], command: &[String]) -> Vec<String> {
+    let mut mask = Mask::new(variables, command);
+    for line in lines {
+        mask.learn(line);
+    }
+    lines.iter().map(|line| mask.apply(line)).collect()
+}
+
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn lines_lose_the_secrets_of_the_spec_and_their_own() {
+        let lines = ["login with hunter2hunter2 failed", "GET postgres://app:s3cretpw@db/shop"].map(str::to_owned);
+        let masked = super::masked_lines(&lines, &["DB_PASSWORD=hunter2hunter2".to_owned()], &[]);
+        assert_eq!(masked, ["login with $DB_PASSWORD failed", "GET postgres://app:***@db/shop"]);
+    }
+
     use super::*;
 
     fn mask() -> Mask {

@@ -23,6 +23,13 @@ impl Timeline<'_> {
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
     }
 
+    /// Returns whether the current revision has tasks, all of which run and have outlived those that crashed before them.
+    pub(crate) fn has_recovered(&self) -> bool {
+        let needed = self.repair_watch().length(SETTLED);
+        let newest: Vec<_> = self.last_runs().filter(|run| run.is_current).collect();
+        !newest.is_empty() && newest.iter().all(|run| run.is_running() && run.uptime.at_least >= needed)
+    }
+
     /// Returns whether the running tasks have not even lived as long as those that crashed before them.
     pub(super) fn is_too_early(&self) -> bool {
         let uptime = self.runs.iter().filter(|run| run.is_running()).map(|run| run.uptime.at_least).min();

@@ -8,6 +8,7 @@ use super::World;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem};
 use crate::swarm::{HealthState, NodeId, Service, ServiceId, Task};
+use crate::text::command::Command;
 use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
@@ -35,14 +36,8 @@ impl Causes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Root {
     pub victims: Vec<ServiceId>,
-    pub remedy: Option<RootRemedy>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RootRemedy {
-    RollBack,
-    /// It gets the replicas that it had.
-    Start(u64),
+    /// Its rollback, or the scaling that starts it again.
+    pub remedy: Option<Command>,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -8,8 +8,9 @@ use super::World;
 use crate::swarm::reason::Reason;
 use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::time::Time;
+use crate::timeline::Health;
+use crate::timeline::Workload;
 use crate::timeline::limits::{DEFAULT_WAIT, SETTLED};
-use crate::timeline::{Health, Workload};
 
 /// The health of each service, by its id.
 #[derive(Clone, Debug, Default)]
@@ -96,6 +97,11 @@ impl World {
     /// Returns the states that services are in, the worst first, each with their number.
     pub fn states(&self) -> impl DoubleEndedIterator<Item = (HealthState, usize)> {
         self.health.counts.iter().map(|(state, count)| (*state, *count)).filter(|(_, count)| *count > 0)
+    }
+
+    /// Returns whether Docker has paused an update of a server. To continue that of a job would run it again.
+    pub fn can_finish_update(&self, service: &Service) -> bool {
+        service.is_rollout_paused() && self.timeline(service).workload == Workload::Server
     }
 
     /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.

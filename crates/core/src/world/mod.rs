@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub(crate) use causes::UnknownHost;
-pub use causes::{Causes, Root, RootRemedy};
+pub use causes::{Causes, Root};
 pub use connection::{ConnectionState, EngineInfo};
 pub use databases::Membership;
 pub use degradation::{CutOff, Degradation};

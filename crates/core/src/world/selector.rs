@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::journal::find_change;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, GroupKind, Node, NodeId, Service, member_of};
+use crate::text::command::Command;
 use crate::text::fuzzy::nearest;
 use crate::text::name_list::first_names;
 use crate::world::World;
@@ -30,6 +31,9 @@ pub enum NameMatchError {
         /// The names of the nodes, at most 12.
         known: Vec<String>,
     },
+    /// The name is that of the changes of nodes, and services are needed.
+    #[error("`nodes` names no services")]
+    Nodes,
     /// Several groups, members or services have this name.
     #[error("`{name}` is ambiguous: {}", found.join(", "))]
     Ambiguous {
@@ -48,6 +52,7 @@ impl NameMatchError {
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
                 format!("choose one of: {}", known.join(", "))
             }
+            Self::Nodes => format!("{} lists the nodes, and {} measures them", Command::Nodes, Command::Top),
             Self::Ambiguous { .. } => "use one of the full names".into(),
         }
     }
@@ -85,6 +90,14 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     Ok((group, scope))
 }
 
+/// Takes `nodes` for the group of the changes of nodes, in a command that is about changes.
+///
+/// # Errors
+/// Any other error of the name.
+pub fn or_nodes(error: NameMatchError) -> Result<(GroupKey, Scope), NameMatchError> {
+    if error == NameMatchError::Nodes { Ok((GroupKey::nodes(), Scope::Group)) } else { Err(error) }
+}
+
 fn any_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     let exact = exact_target(world, name);
     if !matches!(exact, Err(NameMatchError::Unknown { .. })) {
@@ -108,7 +121,7 @@ fn any_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
         one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
     match (found, exact) {
         (Some(service), _) => service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))),
-        (None, _) if name == GroupKey::nodes().name => Ok((GroupKey::nodes(), Scope::Group)),
+        (None, _) if name == GroupKey::nodes().name => Err(NameMatchError::Nodes),
         (None, Err(NameMatchError::Unknown { name, known, .. })) => {
             Err(NameMatchError::Unknown { nearest: nearest_name(world, &name), name, known })
         }
@@ -304,7 +317,8 @@ mod tests {
             assert_eq!(target(&world, typed).unwrap_err().hint(), format!("did you mean `{meant}`?"));
         }
         assert_eq!(target(&World::default(), "shop").unwrap_err().hint(), "");
-        assert_eq!(target(&world, "nodes").unwrap().0, GroupKey::nodes());
+        assert_eq!(target(&world, "nodes"), Err(NameMatchError::Nodes));
+        assert_eq!(target(&world, "nodes").or_else(or_nodes).unwrap().0, GroupKey::nodes());
         assert_eq!(target(&world, "shop_web").unwrap().1, Scope::Service("shop_web".into()));
         assert_eq!(target(&world, "stack/shop/web").unwrap().1, Scope::Service("shop_web".into()));
         assert!(

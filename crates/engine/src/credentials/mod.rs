@@ -20,6 +20,7 @@ use base64::engine::general_purpose::URL_SAFE;
 use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::text::command::Command;
 pub use pinnace_core::text::redacted::Redacted;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
@@ -239,7 +240,7 @@ impl CredentialStore {
                 let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
                 entry.map_err(|why| CredentialError {
                     cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
-                    hint: format!("run `docker login {host}` again"),
+                    hint: format!("run {} again", Command::Login(host.to_owned())),
                 })
             };
             let Some(name) = &source.helper else { return entry() };

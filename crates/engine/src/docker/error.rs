@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 
@@ -263,7 +264,7 @@ impl DockerError {
             Self::ReadOnly { .. } => "start pinnace without --read-only to change anything",
             Self::Disk { .. } => "free space, or fix the folder; XDG_STATE_HOME sets another one",
             Self::JournalEntry { .. } => {
-                "run `pinnace journal check`: it says what the entry affects, and how to fix it"
+                return format!("{} says what the entry affects, and how to fix it", Command::CheckJournal);
             }
             Self::BadAnswer { .. } => "update pinnace, or report this answer: it is not as the engine's API defines it",
             Self::NotAnEngine { .. } => "check the address and its port: another program listens there",

@@ -10,9 +10,11 @@ use pinnace_core::text::sanitize::clean;
 use serde::Deserialize as _;
 use serde_json::Value;
 
+use super::ServiceRevision;
 use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::task_health::words;
+use pinnace_core::text::masked_lines;
 
 /// The lines that are read of a log: more if a stack trace fills the first, as that of a Go program does.
 const LINES: [u32; 2] = [200, 5000];
@@ -111,6 +113,14 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
     error.contains("failed to mount local volume")
         && (options.get("device").is_some_and(|device| !error.contains(&format!("{device}:")))
             || server.is_some_and(|server| !error.contains(server)))
+}
+
+impl ServiceRevision {
+    /// Masks lines from the log of one of its tasks.
+    pub(crate) fn masked(&self, lines: &[String]) -> Vec<String> {
+        let (variables, command) = to_mask(&self.spec["TaskTemplate"]["ContainerSpec"]);
+        masked_lines(lines, &variables, &command)
+    }
 }
 
 /// Returns the variables and the command in the spec of a container, whose values its log may repeat.

@@ -37,7 +37,7 @@ impl ChangeRun {
                 self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
                 return Some(WatchEnd::Interrupted);
             }
-            Some(wait) => Problem::new(format!("timed out: {wait}"), wait.hint()),
+            Some(wait) => Problem::new(format!("timed out: {wait}"), wait.hint(&turn.step.name)),
             None if turn.step.rolls_out() => {
                 Problem::new("timed out before it began", "deploy with a longer `--timeout`")
             }

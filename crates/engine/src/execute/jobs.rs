@@ -3,6 +3,7 @@
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 use crate::docker::DockerError;
+use pinnace_core::text::command::Command;
 
 impl ChangeRun {
     /// Returns the name for a job, once the ticket has it and the lease is fresh.
@@ -29,7 +30,7 @@ impl ChangeRun {
             Ok::<(), DockerError>(())
         };
         if let Err(fault) = removed.await {
-            self.trouble(&format!("a job may be left ({}): `pinnace journal repair` removes it", fault.why()));
+            self.trouble(&format!("a job may be left ({}): {} removes it", fault.why(), Command::RepairJournal));
         }
     }
 }

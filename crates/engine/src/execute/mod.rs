@@ -1,4 +1,4 @@
-//! The execution of a plan by the protocol in `docs/reference/journal-format.md`: every step is journaled before it is made, steps
+//! The execution of a plan by the protocol in `docs/development/journal-format.md`: every step is journaled before it is made, steps
 //! follow one another, and each decision comes from the plan or from an order.
 
 mod concurrent_checks;
@@ -28,6 +28,7 @@ use pinnace_core::change::{ChangeEvent, ExecutionPolicy, PolicyChoice, SentComma
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::command::Command;
 use pinnace_core::world::CutOff;
 pub use resume::TakeoverRefusal;
 use tokio::sync::mpsc;
@@ -161,17 +162,19 @@ impl StartRefusal {
     pub fn hint(&self) -> String {
         match self {
             Self::Stale { .. } => "plan again, and look at what changed".into(),
-            Self::GroupBusy { change, .. } => format!("watch it, or finish it first: `pinnace resume {change}`"),
+            Self::GroupBusy { change, .. } => {
+                format!("watch it, or finish it first: {}", Command::Resume(change.clone(), Vec::new()))
+            }
             Self::NotJournaled { .. } => {
                 "free space, or fix the state folder: a change is journaled before it starts".into()
             }
             Self::Lost { .. } => "watch it: the other operator has it now".into(),
             Self::Newer { .. } => "update this pinnace: it does not touch the changes of a newer one".into(),
             Self::NumberBlocked { .. } | Self::Misplaced { .. } => {
-                "run `pinnace journal repair`: it shows what it would remove".into()
+                format!("{} shows what it would remove", Command::ShowJournalRepair)
             }
             Self::Unknown { .. } => {
-                "look at `pinnace history`; the next plan of the group closes it as abandoned".into()
+                format!("look at {}; the next plan of the group closes it as abandoned", Command::History(None))
             }
             Self::JournalRefused(fault) if matches!(fault.status(), Some(401 | 403 | 405 | 501)) => {
                 "if you may not create configs, use `--journal disk`: only this machine then has the journal".into()

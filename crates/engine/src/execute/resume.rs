@@ -8,6 +8,8 @@ use pinnace_core::change::{
 };
 use pinnace_core::journal::{ChangeTicket, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{Direction, EndedHold, Plan, StepState};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use tokio::sync::mpsc;
@@ -50,14 +52,15 @@ impl TakeoverRefusal {
     pub fn problem(&self, change: &str) -> Problem {
         let (why, hint) = match self {
             Self::Fault(fault) => return Problem::new(fault.to_string(), fault.hint()),
-            Self::Gone => ("is no longer in the journal".to_owned(), "run `pinnace history` to list the changes"),
+            Self::Gone => ("is no longer in the journal".to_owned(), Hint::changes()),
             Self::NoRecord => (
                 "has no record: its plan is not known".to_owned(),
-                "run `pinnace journal check`: it says how to get the record back, or how to end the change",
+                Command::CheckJournal + " says how to get the record back, or how to end the change",
             ),
-            Self::OwnerAlive(by) => {
-                (format!("is still running: {by} is applying it"), "watch it in the console, or stop it where it runs")
-            }
+            Self::OwnerAlive(by) => (
+                format!("is still running: {by} is applying it"),
+                "watch it in the console, or stop it where it runs".into(),
+            ),
         };
         Problem::new(format!("change {change} {why}"), hint)
     }
@@ -229,7 +232,9 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     run.obey(OperatorCommand::KeepAsIs.into());
     match Box::pin(run.carry_on()).await {
         Ok(RunOutcome::Ended(_)) => Ok(()),
-        _ => Err(stale("did not end: `pinnace resume` says why")),
+        _ => {
+            Err(stale(&format!("did not end: {} says why", Command::Resume(run.record.plan.change_name(), Vec::new()))))
+        }
     }
 }
 
@@ -267,13 +272,8 @@ impl ChangeRun {
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {
                 if self.keeper.stored().has_failed(at) {
-                    self.fail(
-                        at,
-                        Problem::new(
-                            "its new tasks failed before the interruption",
-                            "`pinnace logs` shows their output",
-                        ),
-                    );
+                    let hint = Command::Logs(self.name_of(at)) + " shows their output";
+                    self.fail(at, Problem::new("its new tasks failed before the interruption", hint));
                 }
             }
         } else {

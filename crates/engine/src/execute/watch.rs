@@ -343,7 +343,7 @@ impl<'a> Watch<'a> {
     /// Returns the failure of a stuck step that is no longer waited for.
     fn given_up(&self) -> Option<WatchEnd> {
         let wait = self.wait.value.as_ref()?;
-        Some(WatchEnd::Failed(Problem::new(format!("stuck: {wait}"), wait.hint())))
+        Some(WatchEnd::Failed(Problem::new(format!("stuck: {wait}"), wait.hint(&self.turn.step.name))))
     }
 }
 

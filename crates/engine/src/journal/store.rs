@@ -1,4 +1,4 @@
-//! The journal's objects, by the protocol in `docs/reference/journal-format.md`: small configs in the swarm's Raft store.
+//! The journal's objects, by the protocol in `docs/development/journal-format.md`: small configs in the swarm's Raft store.
 //!
 //! A config's name is claimed atomically (409 for a second claim), its data never changes, and its labels are
 //! changed by compare-and-swap on its version index. Where no configs may be created, files do the same for one

@@ -9,7 +9,7 @@ use pinnace_core::plan::ProposedSite;
 use pinnace_core::rollout::{SiteAnswer, Verification};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{NodeState, Task};
-use pinnace_core::text::hint::Hint;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
 
 use self::request::REQUEST_TIMEOUT;
@@ -99,7 +99,7 @@ impl SiteCheck {
             )),
             Some(Err(why)) => SiteStanding::Failed(Problem::new(
                 why,
-                Hint::logs(&self.stack) + " shows what the services have logged",
+                Command::Logs(self.stack.clone()) + " shows what the services have logged",
             )),
             None if answer.passes() => SiteStanding::Confirms(format!("{answer}, which has to repeat")),
             None => SiteStanding::Waits(answer.to_string()),

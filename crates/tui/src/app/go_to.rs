@@ -78,7 +78,7 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
             if let Some(id) = service.map(|service| service.id.clone()) {
                 open_service(state, &id, effects);
             }
-            let hint = hint::clause(&finding.hint, &state.model.config.keymap, state.context());
+            let hint = hint::clause(&finding.hint, &state.model, state.context());
             state.model.say(finding.severity, format!("{}: {}", finding.subject, finding.message), hint);
             true
         }

@@ -1,12 +1,12 @@
 //! The lines that the console prints after it has closed its screen: what becomes of the changes that were running.
 
 use pinnace_core::change::Question;
-use pinnace_core::settings::cluster_option;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 
 use crate::app::State;
 use crate::model::changes::{ChangeStage, LocalChange};
-use crate::model::clusters::{ClusterId, ClusterState, at_work};
+use crate::model::clusters::{ClusterId, at_work};
 
 /// The changes that were running when the operator left the console.
 #[derive(Debug)]
@@ -34,27 +34,22 @@ impl LeftChanges {
     pub fn outcomes(&self, state: &State) -> Vec<String> {
         let all = self.found(state);
         all.map(|(cluster, name, change)| {
-            outcome(
-                &name,
-                change,
-                state.model.tour.is_some(),
-                &cluster_option(&cluster.name, cluster.has_local_journal),
-            )
+            state.model.invocation(cluster).sentence(&outcome(&name, change, state.model.tour.is_some()))
         })
         .collect()
     }
 
     /// Finds the changes, each with its cluster and the name of its group.
-    fn found<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (&'a ClusterState, String, &'a LocalChange)> {
+    fn found<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (ClusterId, String, &'a LocalChange)> {
         self.changes.iter().filter_map(|(id, plan)| {
             let cluster = state.model.clusters.get(*id)?;
             let change = cluster.local_changes.iter().rev().find(|change| change.plan.id == *plan)?;
-            Some((cluster, state.model.name_of(*id, &change.plan.group), change))
+            Some((*id, state.model.name_of(*id, &change.plan.group), change))
         })
     }
 }
 
-fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> String {
+fn outcome(name: &str, change: &LocalChange, is_demo: bool) -> String {
     if let Some((state, _)) = &change.progress.ended {
         return format!("the change of {name} ended: {}", state.label());
     }
@@ -65,11 +60,11 @@ fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> Str
         (ChangeStage::Refused { why, .. }, _) => format!("the change of {name} did not start: {}", clean(why)),
         (_, Some(_)) if is_demo => format!("the change of {name} is unfinished, and ends with the demo"),
         (_, Some(_)) => {
-            format!(
-                "the change of {name} is unfinished; continue with `pinnace resume {}{option}`",
-                change.plan.change_name()
-            )
+            let resume = Command::Resume(change.plan.change_name(), Vec::new());
+            format!("the change of {name} is unfinished; continue with {resume}")
         }
-        (_, None) => format!("it is not known whether the change of {name} started; look at `pinnace history{option}`"),
+        (_, None) => {
+            format!("it is not known whether the change of {name} started; look at {}", Command::History(None))
+        }
     }
 }

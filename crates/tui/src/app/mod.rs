@@ -189,7 +189,8 @@ impl State {
 
     /// Tells the model where the next key goes. Due whenever that may have changed.
     fn refocus(&mut self) {
-        self.model.focus = Focus { screen: self.screen_context(), dialog: self.modal.as_ref().map(Dialog::context) };
+        let dialog = self.modal.as_ref().map(Dialog::context);
+        self.model.focus = Focus { screen: self.screen_context(), dialog, cluster: self.selection().cluster };
     }
 
     fn set_dialog(&mut self, dialog: Option<Dialog>) {

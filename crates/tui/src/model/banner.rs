@@ -2,6 +2,7 @@
 
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::swarm::NodeState;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use pinnace_core::world::{ConnectionState, World};
@@ -44,6 +45,11 @@ pub fn banner(model: &Model) -> Option<Banner> {
 /// Returns the most important problem of a cluster: a lost connection, else managers that accept no changes, else an unreadable
 /// journal, else an unreachable registry that services run from, else slow answers, else lost releases.
 pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
+    let banner = worst_problem(model, cluster)?;
+    Some(Banner { hint: model.invocation(cluster).sentence(&banner.hint), ..banner })
+}
+
+fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let cluster = &model.clusters[cluster];
     if let ConnectionState::Lost { why, hint } = &cluster.world.link {
         let old = match cluster.world.heard {
@@ -90,8 +96,8 @@ pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
 fn lost_releases(world: &World) -> Option<Banner> {
     let loss = world.release_loss()?;
     let hint = match loss {
-        ReleaseLoss::Key => "`pinnace releases` says what to do",
-        ReleaseLoss::Releases(_) => "`pinnace record` stores what works now",
+        ReleaseLoss::Key => Command::Releases(None) + " says what to do",
+        ReleaseLoss::Releases(_) => Command::Record + " stores what works now",
     };
-    Some(Banner { text: loss.describe(), hint: hint.to_owned(), cause: loss.describe() })
+    Some(Banner { text: loss.describe(), hint: hint.into(), cause: loss.describe() })
 }

@@ -90,9 +90,9 @@ pub(crate) struct Focus {
     pub screen: KeyContext,
     /// The section of the open dialog, which takes all keys.
     pub dialog: Option<KeyContext>,
+    /// The cluster of what is selected.
+    pub cluster: ClusterId,
 }
-
-impl Focus {}
 
 impl Model {
     pub(crate) fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
@@ -126,7 +126,7 @@ impl Model {
             copy_notice: None,
             messages: VecDeque::new(),
             tour: None,
-            focus: Focus { screen: KeyContext::Fleet, dialog: None },
+            focus: Focus { screen: KeyContext::Fleet, dialog: None, cluster: ClusterId::default() },
             filters: BTreeMap::new(),
             logs_read: 0,
             rollback: None,
@@ -203,7 +203,7 @@ impl Model {
     /// Shows a notice and keeps it; an immediate repetition is kept once.
     pub fn note(&mut self, mut notice: Notice) {
         notice.text = cut(clean(&notice.text), LONGEST);
-        notice.hint = cut(clean(&notice.hint), LONGEST);
+        notice.hint = cut(clean(&self.invocation(self.focus.cluster).sentence(&notice.hint)), LONGEST);
         if self.messages.back().is_none_or(|last| last.text != notice.text || last.hint != notice.hint) {
             self.messages.push_back(notice.clone());
         }

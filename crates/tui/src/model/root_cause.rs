@@ -5,8 +5,9 @@ use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, Service, member_of};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::{RootRemedy, World};
+use pinnace_core::world::World;
 
 use crate::model::Model;
 use crate::model::selection::Selection;
@@ -25,7 +26,7 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
     let (group, scope) = selection.planned().ok()?;
     let its_group = GroupKey::of(root);
     let name = clean(&if its_group == group { member_of(root) } else { root.name.clone() });
-    if let RootRemedy::Start(count) = remedy {
+    if let Command::Scale(_, count) = remedy {
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name });
     }
@@ -37,12 +38,13 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
     Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, name })
 }
 
-fn server_of_erring<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, RootRemedy)> {
+fn server_of_erring<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
     let service = world.services.get(selection.service_id().ok()?)?;
-    Some((Erring::of(world, service)?.server_to_roll_back()?, RootRemedy::RollBack))
+    let server = Erring::of(world, service)?.server_to_roll_back()?;
+    Some((server, Command::rollback(&server.name)))
 }
 
-fn root_of_failing<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, RootRemedy)> {
+fn root_of_failing<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
     let roots = &causes(world).roots;
     if roots.is_empty() {
         return None;

@@ -53,6 +53,7 @@ pub enum Unavailable {
     NothingPlanned,
     /// A plan that is not a redeploy.
     NoRedeploy,
+    NotPaused,
     /// A plan that does not set the number of replicas.
     NoScaling,
     /// A plan or a question that the operator had no time to read.
@@ -120,6 +121,7 @@ impl std::fmt::Display for Unavailable {
             Self::NoWarnings => "the plan has no warnings",
             Self::AllVerified => "no service of this plan has an unverified image",
             Self::NothingPlanned => "the plan has no step that this applies to",
+            Self::NotPaused => "its update is not paused",
             Self::NoRedeploy => "only in the plan of a redeploy",
             Self::NoScaling => "this plan does not set the number of replicas: leave it first",
             Self::ShownJustNow => "shown just now, so not confirmed yet",

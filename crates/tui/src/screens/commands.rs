@@ -177,6 +177,13 @@ pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
     Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same, spreads: false }))
 }
 
+pub(crate) fn finish_update(model: &Model, selection: &Selection<'_>) -> Resolution {
+    let world = &model.clusters[selection.cluster].world;
+    let paused = world.services.get(selection.service_id()?).filter(|service| world.can_finish_update(service));
+    let service = paused.ok_or(Unavailable::NotPaused)?;
+    Ok(Intent::plan(selection.cluster, Goal::Finish { group: GroupKey::of(service), service: service.name.clone() }))
+}
+
 /// Plans the redeploy of what is unevenly spread over the nodes.
 pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resolution {
     let uneven = uneven.ok_or_else(|| Unavailable::Obstacle("a rebalance would not help any service".into()))?;

@@ -320,6 +320,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
     match action {
         Action::Rollback => commands::rollback(model, selection, selection.planned()?),
         Action::Redeploy => commands::redeploy(model, selection),
+        Action::FinishUpdate => commands::finish_update(model, selection),
         Action::ToPin => commands::drift(model, selection, DriftResolution::Back),
         Action::AcceptDrift => commands::drift(model, selection, DriftResolution::Accept),
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => commands::scale(model, selection, action),
@@ -374,6 +375,7 @@ pub(crate) const EVERYWHERE: &[Action] = &[
     Action::Candidates,
     Action::Rollback,
     Action::Redeploy,
+    Action::FinishUpdate,
     Action::ToPin,
     Action::AcceptDrift,
     Action::ScaleUp,

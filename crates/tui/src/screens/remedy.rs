@@ -2,44 +2,53 @@
 
 use pinnace_core::diagnosis::cause::diagnose;
 use pinnace_core::diagnosis::circumstances::next_step;
-use pinnace_core::diagnosis::{Diagnosis, NextStep, Remedy, SuspectKind};
+use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use pinnace_core::swarm::Service;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sentence::instruction;
 
 use crate::action::Action;
 use crate::config::StyleRole;
+use crate::model::advised_edit::is_edit;
 use crate::model::clusters::ClusterState;
 use crate::model::rollback::target_summary;
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
 use crate::screens::{Screen, commands};
+use crate::widgets::hint;
 use crate::widgets::styled_text::{StyledText, styled};
 
 /// Returns the action that takes this step from the selected row, if one does now.
 fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, next: &NextStep) -> Option<Action> {
     let own = &selection.service.as_ref()?.name;
     let offers_root = || root_cause::offer(model, selection).is_some();
-    let action = match next.remedy.as_ref()? {
-        Remedy::Start(name, _) if name == own => Action::ScaleUp,
-        Remedy::RollBack(name) | Remedy::Start(name, _) if (name == own) != offers_root() => Action::Rollback,
-        Remedy::ReadLog(name) if name == own => Action::Logs,
-        Remedy::ChooseRevision(_) => Action::Candidates,
-        Remedy::MeasureNodes(_) => Action::Usage,
-        Remedy::RaiseLimit(name) | Remedy::RaiseCpuLimit(name) | Remedy::Constrain(name, _)
-            if name == own && model.guard(selection.cluster).read_only().is_none() =>
-        {
-            Action::Variables
-        }
-        Remedy::SeePlacement(_) if commands::is_misplaced(model, selection) => Action::Why,
-        Remedy::Redeploy(_) => Action::Redeploy,
-        Remedy::Pause(host) | Remedy::Activate(host)
-            if commands::selected_node(model, selection).ok()?.hostname == *host =>
-        {
-            Action::NodeActions
-        }
+    let command = next.command.as_ref()?;
+    // A key acts on the selected row, or on the service that is to blame for it.
+    let action = match command {
+        Command::Scale(name, _) if name == own => Action::ScaleUp,
+        Command::Rollback(name, _) | Command::Scale(name, _) if (name == own) != offers_root() => Action::Rollback,
+        _ if is_about_selection(model, selection, own, command) => hint::binding(command, screen.context())?.1,
         _ => return None,
     };
     screen.resolve(model, selection, action).is_ok().then_some(action)
+}
+
+fn is_about_selection(model: &Model, selection: &Selection<'_>, own: &str, command: &Command) -> bool {
+    match command {
+        Command::Logs(name)
+        | Command::Revisions(name)
+        | Command::MeasureNodes(name)
+        | Command::Redeploy(name, _)
+        | Command::FinishUpdate(name) => name == own,
+        Command::Set(name, flags) => {
+            name == own && is_edit(flags) && model.guard(selection.cluster).read_only().is_none()
+        }
+        Command::WhyPending(_) => commands::is_misplaced(model, selection),
+        Command::PauseNode(host) | Command::ActivateNode(host) => {
+            commands::selected_node(model, selection).is_ok_and(|node| node.hostname == *host)
+        }
+        _ => false,
+    }
 }
 
 /// Returns it for the diagnosis of the selected service.
@@ -66,8 +75,11 @@ pub(crate) fn describe(model: &Model, screen: &dyn Screen, next: &NextStep) -> S
     let text = target.map_or_else(|| instruction(&next.text), |target| target.describe());
     match action.and_then(|action| model.config.keymap.keys_for(screen.context(), action)) {
         Some(key) => vec![(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, text)],
-        None if next.command.is_empty() => styled(StyleRole::Hint, text),
-        None => styled(StyleRole::Hint, next.to_string()),
+        None if next.command.is_none() => styled(StyleRole::Hint, text),
+        None => {
+            let command = model.invocation(selection.cluster).complete(&next.line());
+            styled(StyleRole::Hint, format!("{}: {command}", next.text))
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use crate::widgets::{hint, symbols};
 pub(crate) fn add(pane: &mut Pane<'_>, model: &Model, finding: &Finding, here: KeyContext) {
     let (sign, role) = sign(finding);
     let mut parts = styled(if finding.is_risk() { role } else { StyleRole::Text }, statement(finding));
-    let mut hint = hint::parts(&finding.hint, &model.config.keymap, here);
+    let mut hint = hint::parts(&finding.hint, model, here);
     if let Some((_, first)) = hint.first_mut() {
         first.insert(0, ' ');
     }

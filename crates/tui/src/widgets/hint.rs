@@ -1,62 +1,113 @@
 //! A hint with the keys of the operator's keymap.
 
-use pinnace_core::text::hint::{Control, Hint, HintPiece};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
+use pinnace_core::text::hint::{Hint, HintPiece};
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{Keymap, StyleRole};
 use crate::model::Model;
+use crate::model::clusters::ClusterId;
 
-/// Returns the action of a control, and where it is pressed: an option of a plan is pressed there, wherever a hint names it.
-fn binding(control: Control, here: KeyContext) -> (KeyContext, Action) {
-    match control {
-        Control::AcceptDrift => (here, Action::AcceptDrift),
-        Control::Candidates => (here, Action::Candidates),
-        Control::CopyFix => (here, Action::CopyFix),
-        Control::History => (here, Action::History),
-        Control::Inspect => (here, Action::Inspect),
-        Control::Login => (here, Action::Login),
-        Control::Logs => (here, Action::Logs),
-        Control::MakePermanent => (here, Action::MakePermanent),
-        Control::Rollback => (here, Action::Rollback),
-        Control::SetReplicas => (here, Action::SetReplicas),
-        Control::ToPin => (here, Action::ToPin),
-        Control::AcceptUnverified => (KeyContext::Plan, Action::AcceptUnverified),
-        Control::Credentials => (KeyContext::Plan, Action::Credentials),
-        Control::MarkAll => (KeyContext::Plan, Action::MarkAll),
-        Control::Override => (KeyContext::Plan, Action::Override),
-        Control::StopFirst => (KeyContext::Plan, Action::StopFirst),
-        Control::ToggleFold => (KeyContext::Plan, Action::ToggleFold),
-        Control::MoveUnitDown => (KeyContext::Plan, Action::MoveUnitDown),
-        Control::Via => (KeyContext::Plan, Action::Via),
-        Control::WholeDeploy => (KeyContext::Plan, Action::WholeDeploy),
-        Control::Variables => (KeyContext::Service, Action::Variables),
-    }
+/// Returns the action that does what a command does, and where it is pressed: an option of a plan is pressed there, wherever a hint
+/// names it. Without an action, the console shows the command.
+pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext, Action)> {
+    let action = match command {
+        Command::With(flag) => return option_binding(flag, here),
+        Command::Set(_, flags) if flags[..] != [Flag::SendCredentials] => {
+            return Some((KeyContext::Service, Action::Variables));
+        }
+        // On the screen of a change, the details have the cause, and a rollback undoes that change.
+        Command::Why(_) | Command::Status(Some(_)) if here == KeyContext::Change => Action::Details,
+        Command::Undo(_) if here == KeyContext::Change => Action::Rollback,
+        Command::WhyPending(_) => Action::Why,
+        Command::MeasureNodes(_) => Action::Usage,
+        Command::Logs(_) => Action::Logs,
+        Command::History(_) | Command::Resume(..) => Action::History,
+        Command::Revisions(_) => Action::Candidates,
+        Command::Inspect(_) => Action::Inspect,
+        Command::PermanentFix(_) => Action::CopyFix,
+        Command::Login(_) => Action::Login,
+        Command::Scale(..) => Action::SetReplicas,
+        Command::Plan(..) => Action::Pins,
+        Command::FinishUpdate(_) => Action::FinishUpdate,
+        Command::Redeploy(_, flags) if flags.is_empty() => Action::Redeploy,
+        Command::PauseNode(_) | Command::ActivateNode(_) | Command::DemoteNode(_) | Command::LabelNode(..) => {
+            Action::NodeActions
+        }
+        Command::Rollback(_, flags) => match flags[..] {
+            [] | [Flag::WithAll | Flag::LastDeploy] => Action::Rollback,
+            [Flag::To(_)] => Action::Candidates,
+            _ => return None,
+        },
+        Command::Apply(_, flags) => match flags[..] {
+            [Flag::Drift] => Action::ToPin,
+            [Flag::AcceptDrift] => Action::AcceptDrift,
+            [Flag::ViaControlPlane] => Action::MakePermanent,
+            _ => return None,
+        },
+        _ => return None,
+    };
+    Some((here, action))
 }
 
-/// Returns the words and keys of a hint. If one of its controls has no key here, it names the commands instead.
-fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(StyleRole, String)> {
-    let mut parts = Vec::new();
+fn option_binding(flag: &Flag, here: KeyContext) -> Option<(KeyContext, Action)> {
+    let action = match flag {
+        Flag::AcceptDrift => return Some((here, Action::AcceptDrift)),
+        Flag::To(_) => return Some((here, Action::Candidates)),
+        Flag::Allow(_) => Action::Override,
+        Flag::Order => Action::MoveUnitDown,
+        Flag::RegistryAuth | Flag::SendCredentials => Action::Credentials,
+        Flag::Step => Action::StepMode,
+        Flag::StopFirst => Action::StopFirst,
+        Flag::Unverified => Action::AcceptUnverified,
+        Flag::ViaControlPlane | Flag::ViaDirect => Action::Via,
+        Flag::WholeDeploy => Action::WholeDeploy,
+        Flag::WithAll => Action::MarkAll,
+        Flag::Without(_) => Action::ToggleFold,
+        _ => return None,
+    };
+    Some((KeyContext::Plan, action))
+}
+
+/// Returns the key of a command, with its place if that is another screen.
+fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(StyleRole, String)>> {
+    let (context, action) = binding(command, here)?;
+    let mut parts = vec![(StyleRole::Key, keymap.keys_for(context, action)?.to_string())];
+    if context != here {
+        let place = if context == KeyContext::Plan { " in the plan" } else { " on the service" };
+        parts.push((StyleRole::Hint, place.to_owned()));
+    }
+    Some(parts)
+}
+
+/// Returns the words and keys of a hint. A command that has no key here stays, with its cluster.
+fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocation) -> Vec<(StyleRole, String)> {
+    let mut parts: Vec<(StyleRole, String)> = Vec::new();
     for piece in hint.pieces() {
-        match piece {
-            HintPiece::Text(text) => parts.push((StyleRole::Hint, clean(&text))),
-            HintPiece::Key(control) => {
-                let (context, action) = binding(control, here);
-                let Some(keys) = keymap.keys_for(context, action) else { return vec![(StyleRole::Hint, clean(hint))] };
-                parts.push((StyleRole::Key, keys.to_string()));
-                if context == KeyContext::Plan && here != context {
-                    parts.push((StyleRole::Hint, " in the plan".to_owned()));
-                }
+        let text = match piece {
+            HintPiece::Command(command) if let Some(key) = key_of(&command, keymap, here) => {
+                parts.extend(key);
+                continue;
             }
+            HintPiece::Command(command) => command.to_string(),
+            HintPiece::Text(text) => text,
+        };
+        let text = clean(&invocation.sentence(&text));
+        match parts.last_mut() {
+            Some((StyleRole::Hint, last)) => *last += &text,
+            _ => parts.push((StyleRole::Hint, text)),
         }
     }
     parts
 }
 
 /// Returns a hint as the parts of a sentence.
-pub(crate) fn parts(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(StyleRole, String)> {
-    let mut parts = resolved(hint, keymap, here);
+pub(crate) fn parts(hint: &Hint, model: &Model, here: KeyContext) -> Vec<(StyleRole, String)> {
+    let mut parts = resolved(hint, &model.config.keymap, here, &model.invocation(model.focus.cluster));
     parts.retain(|(_, text)| !text.is_empty());
     if let Some((StyleRole::Hint, first)) = parts.first_mut() {
         *first = sentence::begin_instruction(first);
@@ -70,13 +121,13 @@ pub(crate) fn parts(hint: &Hint, keymap: &Keymap, here: KeyContext) -> Vec<(Styl
 }
 
 /// Returns the same for a place with one style, in which keys are quoted.
-pub(crate) fn text(hint: &Hint, keymap: &Keymap, here: KeyContext) -> String {
-    joined(parts(hint, keymap, here))
+pub(crate) fn text(hint: &Hint, model: &Model, here: KeyContext) -> String {
+    joined(parts(hint, model, here))
 }
 
 /// Returns a hint as a clause that follows a label, with its keys quoted.
-pub(crate) fn clause(hint: &Hint, keymap: &Keymap, here: KeyContext) -> String {
-    joined(resolved(hint, keymap, here))
+pub(crate) fn clause(hint: &Hint, model: &Model, here: KeyContext) -> String {
+    joined(resolved(hint, &model.config.keymap, here, &model.invocation(model.focus.cluster)))
 }
 
 fn joined(parts: Vec<(StyleRole, String)>) -> String {
@@ -84,6 +135,19 @@ fn joined(parts: Vec<(StyleRole, String)>) -> String {
 }
 
 impl Model {
+    /// Returns what a command needs to reach a cluster from a shell. The swarm of the demo cannot be reached.
+    pub(crate) fn invocation(&self, cluster: ClusterId) -> Invocation {
+        let Some(cluster) = self.clusters.get(cluster).filter(|_| self.tour.is_none()) else {
+            return Invocation::default();
+        };
+        let mut invocation =
+            if cluster.name == "default" { Invocation::default() } else { Invocation::of_cluster(&cluster.name) };
+        if cluster.has_local_journal {
+            invocation.use_local_journal();
+        }
+        invocation
+    }
+
     /// Names the keys of an action for a sentence.
     pub(crate) fn key(&self, context: KeyContext, action: Action) -> String {
         self.config.keymap.name_keys(context, action)
@@ -105,19 +169,27 @@ mod tests {
 
     #[test]
     fn a_hint_names_the_key_that_works_here_or_else_the_command() {
-        let logs = Hint::logs("api") + " shows why";
-        let option = "use " + Control::AcceptUnverified.or("--unverified");
-        let accept = "accept it with " + Control::AcceptDrift.or("--drift=accept");
+        let logs = Command::Logs("api".into()) + " shows why";
+        let option = "use " + Flag::Unverified;
+        let accept = "accept it with " + Flag::AcceptDrift;
+        let mixed = logs.clone() + ", and " + Command::RepairJournal + " helps";
         for (hint, keymap, here, expected) in [
-            (&logs, "default", KeyContext::Plan, "`l` shows why."),
-            (&logs, "vim", KeyContext::Plan, "`g l` shows why."),
-            (&accept, "default", KeyContext::Pins, "Accept it with `A`."),
-            (&accept, "default", KeyContext::Plan, "Accept it with `--drift=accept`."),
-            (&option, "default", KeyContext::Plan, "Use `!`."),
-            (&option, "default", KeyContext::Pins, "Use `!` in the plan."),
+            (&logs, "default", KeyContext::Plan, "`l` shows why"),
+            (&logs, "vim", KeyContext::Plan, "`g l` shows why"),
+            (&accept, "default", KeyContext::Pins, "accept it with `A`"),
+            (&accept, "default", KeyContext::Plan, "accept it with `--drift=accept`"),
+            (&option, "default", KeyContext::Plan, "use `!`"),
+            (&option, "default", KeyContext::Pins, "use `!` in the plan"),
+            (
+                &mixed,
+                "default",
+                KeyContext::Plan,
+                "`l` shows why, and `pinnace journal repair --yes --context prod` helps",
+            ),
             (&Hint::default(), "default", KeyContext::Plan, ""),
         ] {
-            assert_eq!(text(hint, &Keymap::load(keymap, &[]).0, here), expected);
+            let parts = resolved(hint, &Keymap::load(keymap, &[]).0, here, &Invocation::of_cluster("prod"));
+            assert_eq!(joined(parts), expected);
         }
         assert_eq!(logs.to_string(), "`pinnace logs api` shows why");
     }

@@ -75,7 +75,7 @@ impl Check {
         let mut check = Self::new(sign, role, clean(&brief), sentence::statement(&finding.message));
         if finding.severity == Severity::Error && !finding.hint.is_empty() {
             check.text.push((StyleRole::Text, " ".to_owned()));
-            check.text.extend(hint::parts(&finding.hint, &model.config.keymap, model.focus.screen));
+            check.text.extend(hint::parts(&finding.hint, model, model.focus.screen));
         }
         check
     }

@@ -15,7 +15,7 @@ pub(super) fn explain(writes: Result<StackWrites, StackError>, input: &StackInpu
     Err(match writes {
         Ok(writes) => return input.mistake.clone().map_or(Ok(writes), |mistake| Err(in_file(mistake))),
         Err(StackError::NoDocker) => usage(
-            "`pinnace deploy` needs the `docker` program, which is not on the PATH",
+            "a deploy needs the `docker` program, which is not on the PATH",
             "install Docker's command line; it needs no engine here",
         ),
         Err(StackError::NotRun(why)) => {

@@ -11,12 +11,13 @@ use std::time::Duration;
 use pinnace_core::admission::{Need, plan_needs};
 use pinnace_core::diagnosis::running_logs::lately_deployed;
 use pinnace_core::finding::{Code, Severity};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::hint::Hint;
 use pinnace_engine::sites::NamedSites;
 
 use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::World;
 use pinnace_engine::deploy_errors::Confirmation;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
@@ -114,10 +115,10 @@ pub async fn restore(
             match error {
                 NotRestorable::Fault(fault) => fault.into(),
                 NotRestorable::Unknown if !world.keeps_releases() => {
-                    usage("this swarm keeps no releases", releases::enable_hint(&session))
+                    usage("this swarm keeps no releases", releases::enable_hint())
                 }
-                NotRestorable::Unknown => usage(message, releases::list_hint(&session, &group)),
-                NotRestorable::Unreadable(_) => trouble(message, releases::list_hint(&session, &group)),
+                NotRestorable::Unknown => usage(message, releases::list_hint(&group)),
+                NotRestorable::Unreadable(_) => trouble(message, releases::list_hint(&group)),
             }
         })
     };
@@ -160,7 +161,13 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
             session.out.remark(&format!("{} has no constraint {rule}", service.name));
         }
     }
-    let propose = || async { Ok(session.cluster.docker.propose_hotfix(&service.id, &edits).await?) };
+    let propose = || async {
+        let mut proposal = session.cluster.docker.propose_hotfix(&service.id, &edits).await?;
+        if args.send_credentials {
+            session.cluster.add_logins(&mut proposal).await.map_err(|problem| trouble(problem.why, problem.hint))?;
+        }
+        Ok(proposal)
+    };
     let choices = Choices { plan: &args.how.plan(), skip: &[], all_at_once: false };
     Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
 }
@@ -226,7 +233,7 @@ where
             .filter(|found| found.severity == Severity::Error)
             .all(|found| found.is(Code::ChangeUnfinished));
     let has_difference = plan.has_difference();
-    let why = format!("`pinnace why {}{}` shows the cause", quoted(&plan.group.name), session.option());
+    let why = Hint::cause(&plan.group.name);
     let is_repeated = !has_difference && !how.dry_run && plan.deploys_file() && plan.restored_release().is_none();
     let group = plan.group.clone();
     let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
@@ -258,7 +265,7 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     let Some((name, error)) = errors.iter().find(|(_, error)| error.is_blamed) else { return Ok(Exit::Done) };
     Err(Failure {
         message: format!("{name} still logs errors since an earlier deploy: {}", error.text),
-        hint: format!("`pinnace why {}{}` says what to do", quoted(name), session.option()),
+        hint: format!("{} says what to do", Command::Why(name.clone())),
         exit: Exit::Partial,
     })
 }

@@ -9,6 +9,7 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{EndedHold, ObjectStep, Plan, Proposal, ServiceFate, Step, StepState, Target};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
 use pinnace_core::world::World;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute};
 use tokio::sync::mpsc::unbounded_channel;
@@ -166,7 +167,7 @@ impl Successor<'_> {
         {
             return Ok(Earlier::None);
         }
-        let choices = format!("`pinnace resume {}{}` lists the choices", ticket.name(), session.option());
+        let choices = format!("{} lists the choices", Command::Resume(ticket.name(), Vec::new()));
         if !is_same_verb || needs_decision(&ticket, plan, progress) {
             return Err(not_started(&ticket, "is not finished, and needs a decision", choices));
         }

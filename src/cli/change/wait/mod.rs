@@ -14,14 +14,16 @@ use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, span};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::deploy_errors::Confirmation;
 use serde_json::json;
 
+use super::outcome_text::Ending;
 use super::planning::{self, PlanWithInput};
 use super::result::new_error_json;
 use super::{apply, progress_text};
@@ -31,7 +33,9 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::diagnoses;
 use crate::cli::past::record;
 use crate::cli::{Exit, Failure, releases, usage};
+use crate::out::Printer;
 use crate::out::{Document, Out, Text, Tone};
+use pinnace_core::report::outcome::{Outcome, running_services};
 
 const LOOK: Duration = Duration::from_secs(1);
 /// The most services that share a line.
@@ -104,7 +108,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     releases::report_loss(&session, &world, Some(&group)).await;
     read_timelines(&session, &mut world, &rows).await?;
     let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
-    let mut deploy = AwaitedDeploy::new(&world, &services, settle, clock.now());
+    let began = clock.now();
+    let mut deploy = AwaitedDeploy::new(&world, &services, settle, began);
 
     deploy.is_settle_chosen = args.settle.is_some();
     let mut outcome = loop {
@@ -113,7 +118,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             let standing = deploy.judge(&world, id, read);
             row.is_paused = matches!(standing, Standing::Paused(_));
             let probe = world.services.get(id).and_then(Probe::of_label);
-            let (outcome, text) = judge(&session, id, standing, probe.as_ref(), &mut row.probed).await;
+            let (outcome, text) = judge(&session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
             let is_logged = !args.json && progress_text::is_logged(&session);
             if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
                 progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
@@ -170,6 +175,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
                 .map(|service| service.name.clone()),
         );
     }
+    let is_changed = |id: &&ServiceId| world.services.get(*id).is_some_and(|service| deploy.has_changed(service));
+    let changed: Vec<ServiceId> = rows.keys().filter(is_changed).cloned().collect();
     rows.retain(|_, row| row.outcome == outcome);
     let mut release = None;
     let mut is_back = false;
@@ -207,8 +214,10 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).chain(blamed).collect();
         let mut document = Document::default();
         for row in rows.values() {
-            let sign = if outcome == WaitEnd::Failed { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
-            document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(&row.text));
+            let waited = row.text.trim_start_matches("waiting: ");
+            let text = if outcome == WaitEnd::Open { &format!("timed out: {waited}") } else { &row.text };
+            let sign = if outcome >= WaitEnd::Open { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
+            document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(text));
             if let Some(mut found) = diagnosis(row).cloned() {
                 found.next.take_if(|_| rolls_back);
                 diagnoses::add(&mut document, &found, &[]);
@@ -224,6 +233,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             session.out.print(&document);
         }
     }
+    let ended = conclude(&args.target, outcome, &rows, is_back);
     if args.json {
         session.out.json(&report);
     } else {
@@ -233,13 +243,17 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             document.paragraph(Tone::Warning.of("  ! "), format!("{name}: {}", error.describe()));
         }
         session.out.print(&document);
-        conclude(&session, &args.target, outcome, &rows, &verified, release, is_back);
+        list_passed(&session, outcome, &rows, &verified);
+        let shown = if changed.is_empty() { &ids } else { &changed };
+        let running =
+            session.world().await.ok().and_then(|world| running_services(&world, shown, session.out.naming()));
+        let took = Some(clock.now().since(began));
+        Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }
+            .print(&session.out);
+        let of_site = verified.iter().find_map(verify::Verified::problem).map(|problem| &problem.hint);
+        of_site.into_iter().chain(&ended.next).for_each(|hint| session.out.hint(hint));
     }
-    Ok(match outcome {
-        WaitEnd::Done => Exit::Done,
-        WaitEnd::TooEarly | WaitEnd::Repeats | WaitEnd::Erring => Exit::Partial,
-        WaitEnd::Open | WaitEnd::Failed => Exit::Trouble,
-    })
+    Ok(ended.verdict.into())
 }
 
 /// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
@@ -265,18 +279,23 @@ fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
     Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
 
-/// Prints the verdict; `rows` are those that decided it.
-fn conclude(
-    session: &Session,
-    target: &str,
-    outcome: WaitEnd,
-    rows: &BTreeMap<ServiceId, Row>,
-    verified: &[verify::Verified],
-    release: Option<u64>,
-    is_back: bool,
-) {
-    let out = &session.out;
-    let back = if is_back { " and was rolled back" } else { "" };
+/// `rows` are those that decided the outcome.
+fn conclude(target: &str, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, is_back: bool) -> Outcome {
+    let first = rows.values().next().map_or(target, |row| &row.name);
+    match outcome {
+        WaitEnd::Done => Outcome::done(),
+        WaitEnd::TooEarly => Outcome::too_early(target),
+        WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
+        WaitEnd::Erring => {
+            let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes it";
+            Outcome { next: vec![undo], ..Outcome::erring("deploy", first) }
+        }
+        WaitEnd::Open | WaitEnd::Failed => Outcome::failed("deploy", is_back),
+    }
+}
+
+/// Lists the services and the sites that have passed, and the sites that have not.
+fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, verified: &[verify::Verified]) {
     let mut document = Document::default();
     if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
         for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
@@ -286,24 +305,7 @@ fn conclude(
     for site in verified {
         site.add_to(&mut document);
     }
-    out.print(&document);
-    let hint = verified.iter().find_map(verify::Verified::problem).map_or("", |problem| &*problem.hint);
-    match outcome {
-        WaitEnd::Done => {
-            let mut document = Document::default();
-            let kept = release.map(|number| format!(", and is kept as release {number}")).unwrap_or_default();
-            document.paragraph("", Tone::Good.of("Done:") + format!(" the deploy of {target} works{kept}"));
-            out.print(&document);
-        }
-        WaitEnd::TooEarly => out.warn(&format!("too early to tell whether the deploy of {target} works"), ""),
-        WaitEnd::Repeats => out.failure(&format!("Docker keeps repeating a job of {target}"), ""),
-        WaitEnd::Erring => {
-            let hint = format!("`pinnace rollback {} --last-deploy{}` undoes it", quoted(target), session.option());
-            out.failure(&format!("{target} logs errors since its deploy"), &hint);
-        }
-        WaitEnd::Open => out.failure(&format!("the deploy of {target} timed out{back}"), ""),
-        WaitEnd::Failed => out.failure(&format!("the deploy of {target} failed{back}"), hint),
-    }
+    session.out.print(&document);
 }
 
 async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
@@ -329,6 +331,7 @@ async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<Se
 async fn judge(
     session: &Session,
     id: &ServiceId,
+    name: &str,
     standing: Standing,
     probe: Option<&Probe>,
     probed: &mut Probed,
@@ -365,9 +368,9 @@ async fn judge(
         Standing::Settles(settle) => (WaitEnd::Open, format!("watching its tasks for {}", span(settle))),
         Standing::Failed(why) => (WaitEnd::Failed, why),
         Standing::Paused(why) => {
-            (WaitEnd::Failed, format!("{why}; `docker service update --detach {id}` continues it"))
+            (WaitEnd::Failed, format!("{why}; {} continues it", Command::FinishUpdate(name.to_owned())))
         }
-        Standing::TooEarly(why) => (WaitEnd::TooEarly, format!("{why}; a longer `--settle` keeps watching")),
+        Standing::TooEarly(why) => (WaitEnd::TooEarly, why),
         Standing::Repeated(surplus) => {
             (if surplus.goes_on { WaitEnd::Repeats } else { WaitEnd::Done }, surplus.describe())
         }
@@ -406,8 +409,10 @@ async fn roll_back(
     args: &WaitArgs,
 ) -> Result<(serde_json::Value, bool), Failure> {
     let kept = std::sync::Arc::default();
-    let out = if args.json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.clone() };
+    let out = if args.json { Out::Kept(std::sync::Arc::clone(&kept)) } else { session.out.out.clone() };
+    let out = Printer { out, ..session.out.clone() };
     let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
+    let inner = Session { is_nested: true, ..inner };
     // A service that only fails its probe looks healthy, and would keep all but its image.
     let parts = vec![PartChoice { name: "all".to_owned(), is_taken: true }];
     let rollback = RollbackOptions { whole_deploy: true, parts, failed, ..RollbackOptions::default() };

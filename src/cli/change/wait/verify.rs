@@ -6,7 +6,6 @@ use futures_util::future::join_all;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::sites::{NamedSites, SiteCheck, SiteStanding};
 use serde_json::{Value, json};
 
@@ -60,7 +59,7 @@ pub(super) async fn run(
     let (docker, stuck) = (&session.cluster.docker, session.config.settings.stuck());
     let check = async |sites: NamedSites| {
         let name = sites.name.clone();
-        let mut check = SiteCheck::new(sites, quoted(&group.name), services.clone());
+        let mut check = SiteCheck::new(sites, group.name.clone(), services.clone());
         let mut told = String::new();
         let end = loop {
             let text = match check.look(docker, stuck, Some(deadline)).await {

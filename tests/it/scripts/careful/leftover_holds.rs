@@ -37,10 +37,7 @@ async fn a_deploy_that_runs_keeps_no_hold_to_go_back_to() {
 async fn one_key_ends_a_delay_that_came_back() {
     let (swarm, own) = superseded(0).await;
     let tasks = running(&swarm, "2").await;
-    says(
-        &swarm.at("node-3").run(&["status"]).await.exit(1),
-        "`pinnace rollback shop_web --context given` ends the leftover hold",
-    );
+    says(&swarm.at("node-3").run(&["status"]).await.exit(1), "`pinnace rollback shop_web` ends the leftover hold");
     let mut desk = Desk::open(&swarm.at("node-3"), (80, 24));
     desk_at(&mut desk, "shop_web").await;
     desk.wait("the key", 30, |text| text.contains("R roll back the hold") && text.contains("endless delay")).await;

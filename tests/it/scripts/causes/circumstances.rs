@@ -25,7 +25,7 @@ async fn isolated_worker() -> Incident {
 #[tokio::test(start_paused = true)]
 async fn without_a_link_there_are_facts_and_no_rollback() {
     let incident = isolated_worker().await;
-    let said = why(&incident, WORKER).await.replace(" --context given", "");
+    let said = why(&incident, WORKER).await;
     assert!(
         crate::sources::read("docs/concepts/causes.md").unwrap().contains(&said),
         "the manual's example is now:\n{said}"

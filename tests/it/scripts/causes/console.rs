@@ -3,7 +3,7 @@
 use super::*;
 use crate::scripts::keys::Desk;
 
-async fn open(incident: &Incident, words: &str) -> (Operator, Desk) {
+pub(super) async fn open(incident: &Incident, words: &str) -> (Operator, Desk) {
     let operator = incident.swarm.at("node-1");
     let mut desk = Desk::open(&operator, (160, 50));
     desk.wait(words, 10, |text| text.contains(words)).await;
@@ -16,7 +16,7 @@ fn filter(desk: &mut Desk, text: &str) {
     desk.press("enter");
 }
 
-async fn wait_for_footer(desk: &mut Desk, words: &str) {
+pub(super) async fn wait_for_footer(desk: &mut Desk, words: &str) {
     desk.wait(words, 10, |text| text.lines().last().is_some_and(|footer| footer.contains(words))).await;
 }
 

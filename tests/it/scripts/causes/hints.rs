@@ -5,7 +5,7 @@ use super::*;
 
 fn next_command(diagnosis: &Value) -> Vec<&str> {
     let words = diagnosis["next"]["command"].as_str().unwrap().split(' ');
-    words.skip(1).take_while(|word| *word != "--context").collect()
+    words.skip(1).collect()
 }
 
 #[tokio::test(start_paused = true)]
@@ -55,5 +55,5 @@ async fn the_hint_for_a_login_needs_no_acknowledgement() {
     Cause::NoLogin.inject(&mut incident, "shop_docs").await;
     pass(120).await;
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_docs").await;
-    assert_eq!(next_command(&found), ["redeploy", "--newest", "--send-credentials", "shop_docs"], "{found:#}");
+    assert_eq!(next_command(&found), ["redeploy", "shop_docs", "--newest", "--send-credentials"], "{found:#}");
 }

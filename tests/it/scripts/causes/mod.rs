@@ -13,6 +13,7 @@ mod repairs;
 mod running;
 mod usage;
 mod verbs;
+mod ways_out;
 
 use std::fmt::Write as _;
 

@@ -11,7 +11,7 @@ async fn an_edit_of_a_crashing_image_is_not_blamed() {
     pass(300).await;
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_docs").await;
     assert_eq!(first_suspect(&found), ["unknown", ""]);
-    assert_eq!(found["next"]["command"], "pinnace history shop_docs --context given");
+    assert_eq!(found["next"]["command"], "pinnace history shop_docs");
     assert!(incident.swarm.at("node-1").run(&["history", "shop_docs"]).await.has("app:1.0.0"));
 }
 
@@ -33,7 +33,7 @@ async fn the_repair_of_a_server_is_never_to_be_undone() {
     incident.deploy(REDIS, DEAF);
     pass(300).await;
     let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
-    assert_eq!(found["next"]["command"], "pinnace logs shop_worker --context given", "{found}");
+    assert_eq!(found["next"]["command"], "pinnace logs shop_worker", "{found}");
 }
 
 #[tokio::test(start_paused = true)]

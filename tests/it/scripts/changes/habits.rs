@@ -32,7 +32,45 @@ async fn a_rollback_after_a_scaling_names_what_undoes_that() {
     let before = swarm.spec("s_api").await;
     operator.run(&["scale", "s_api=3"]).await.exit(0);
     let said = operator.run(&["rollback", "s_api"]).await.exit(0);
-    assert!(said.has("`pinnace rollback 's#1' --context given`"), "{said:?}");
+    assert!(said.has("`pinnace rollback s#1`"), "{said:?}");
     operator.run(&["rollback", "s#1"]).await.exit(0);
     assert_eq!(swarm.spec("s_api").await, before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_habit_from_kubectl_gets_no_false_answer() {
+    let swarm = stack();
+    let operator = swarm.at("node-1");
+    let mut answers = String::new();
+    for (line, code) in [
+        ("top nodes", 2),
+        ("why nodes", 2),
+        ("logs nodes", 2),
+        ("ps nodes", 2),
+        ("apply -f stack.yml", 2),
+        ("scale --replicas=3 s_api", 2),
+        ("scale deployment/s_api --replicas 3", 2),
+        ("set env deployment/s_api A=b", 2),
+        ("delete pod s_api.1", 2),
+        ("edit deployment s_api", 2),
+        ("label node node-1 disk=ssd", 2),
+        ("service update --with-registry-auth s_api", 2),
+        ("status -x", 2),
+    ] {
+        let said = operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(code);
+        answers.extend(["$ ", line, "\n", &said.err]);
+    }
+    assert!(operator.writes().is_empty());
+    insta::assert_snapshot!(answers);
+    assert!(operator.run(&["top", "node", "node-2"]).await.exit(0).has("s_"));
+    operator.run(&["history", "nodes"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tag_that_the_registry_lacks_is_not_found() {
+    let swarm = stack();
+    for tag in ["2.9.9", "nightly", "9fceb02"] {
+        let said = swarm.at("node-1").run(&["apply", "s_api", "--pin", tag, "--dry-run"]).await.exit(1);
+        assert!(said.has("image-not-found") && !said.has("no-tag"), "{said:?}");
+    }
 }

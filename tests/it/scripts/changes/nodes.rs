@@ -52,7 +52,7 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     assert!(again.out.contains("availability is `drain` already"), "{}", again.out);
     let history = operator.run(&["history"]).await;
     let lines: Vec<&str> = history.out.lines().filter(|line| line.contains("drain")).collect();
-    assert!(lines.len() == 2 && lines[0].contains("drain node-3"), "no event beside the change: {}", history.out);
+    assert!(lines.len() == 1 && lines[0].contains("drain node-3"), "no event beside the change: {}", history.out);
     let back = operator.run(&["rollback", "swarm/nodes"]).await.exit(0);
     assert!(back.out.contains("tasks that moved away stay where they are"), "{}", back.out);
     assert_eq!(swarm.availability("node-3").await, "active");

@@ -155,8 +155,7 @@ async fn a_rollout_forbids_it_also_one_that_begins_meanwhile() {
     for count in ["web=5", "web=2", "web=0"] {
         let refused = operator.run(&["scale", count, "--ack"]).await.exit(1);
         assert!(
-            refused.out.contains("its rollout is paused")
-                && refused.out.contains("`pinnace rollback web --context given`"),
+            refused.out.contains("its rollout is paused") && refused.out.contains("`pinnace rollback web`"),
             "{}",
             refused.out
         );

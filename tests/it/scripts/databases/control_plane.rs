@@ -140,7 +140,7 @@ async fn one_db_node_goes_with_each_request_and_a_bad_one_ends_the_change() {
 
     let said = apply(&operator, &["--pin", &image(BAD)]).await.exit(1);
     assert_eq!((posts(&operator).len(), runs(&operator)), (3, [OWN; 3].map(String::from)), "{said:?}");
-    says(&said, "`pinnace apply database/shop --via control-plane --context given`");
+    says(&said, "`pinnace apply database/shop --via control-plane`");
     apply(&operator, &[]).await.exit(0);
     next_update(&operator).await;
     assert_eq!(runs(&operator), [OWN; 3]);

@@ -127,7 +127,7 @@ async fn the_hints_end_their_warnings() {
     let operator = swarm.at("node-1");
     operator.run(&["scale", "x_it=0"]).await.exit(0);
     let said = operator.run(&["scale", "x_it=start"]).await.exit(3);
-    let rule = said.out.split_once("--constraint-add ").unwrap().1.split(' ').next().unwrap().to_owned();
+    let rule = said.out.split_once("--constraint-add ").unwrap().1.split('`').next().unwrap().to_owned();
     says(&said, &format!("which stays on {}", rule.strip_prefix("node.hostname==").unwrap()));
     operator.run(&["set", "x_it", "--constraint-add", &rule]).await.exit(0);
     operator.run(&["scale", "x_it=start"]).await.exit(0);

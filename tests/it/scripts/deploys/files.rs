@@ -178,7 +178,7 @@ async fn only_a_resume_releases_a_canary() {
     }
     let change = newest_change(&operator, "shop").await.unwrap();
     let release = ["resume", change["id"].as_str().unwrap(), "--continue"];
-    says(&run(&operator, &release).await.exit(5), &["shop_api: stayed up", "run the same `pinnace deploy` again"]);
+    says(&run(&operator, &release).await.exit(5), &["shop_api: stayed up", "run the same deploy again"]);
     says(&deploy(&swarm.at("node-1"), &file, &canary).await.exit(5), &["shop_web: held"]);
     run(&operator, &release).await.exit(0);
     says(&deploy(&operator, &file, &[]).await.exit(0), &["nothing to do"]);

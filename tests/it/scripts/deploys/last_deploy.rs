@@ -160,7 +160,7 @@ async fn another_clients_scaling_is_named_with_the_command_that_undoes_it() {
     let (swarm, operator) = site().await;
     let before = specs(&swarm).await;
     edit_web(&swarm, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0)).await;
-    says(&run(&operator, &["rollback", "shop_web"]).await, &["`pinnace scale shop_web=2 --context given`"]);
+    says(&run(&operator, &["rollback", "shop_web"]).await, &["`pinnace scale shop_web=2`"]);
     run(&operator, &["scale", "shop_web=2"]).await.exit(0);
     assert_eq!(specs(&swarm).await, before);
 }

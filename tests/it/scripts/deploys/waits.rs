@@ -19,7 +19,10 @@ async fn wait(swarm: &Swarm, options: &[&str]) -> Said {
 async fn a_good_deploy_is_awaited_and_recorded() {
     let swarm = swarm(&["api", "web"], "");
     update(&swarm, "api", "2", "pause");
-    says(&wait(&swarm, &["--timeout", "2"]).await.exit(1), &["the deploy of shop timed out"]);
+    says(
+        &wait(&swarm, &["--timeout", "2"]).await.exit(1),
+        &["shop_api: timed out: 0 of 2", "the deploy failed (shop)"],
+    );
     let said = wait(&swarm, &["--json"]).await.exit(0);
     assert!(
         said.took.as_secs() >= 10 && said.json()["recorded"].as_array().unwrap().contains(&json!("shop_api")),

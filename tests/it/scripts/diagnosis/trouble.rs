@@ -84,14 +84,14 @@ async fn a_global_service_on_no_node_needs_attention() {
     set_node(&swarm, "node-2", "drain");
     desk.wait("the cause", 30, |text| text.contains("runs on no node: node-2 is drained")).await;
     says(&swarm, &["status"], 1, &["pending", "runs on no node: node-2 is drained"]).await;
-    says(&swarm, &["why", "web"], 1, &["runs on no node", "--availability active node-2"]).await;
+    says(&swarm, &["why", "web"], 1, &["runs on no node", "pinnace node activate node-2"]).await;
     set_node(&swarm, "node-2", "active");
     pass(10).await;
     says(&swarm, &["status"], 0, &["1/1"]).await;
     update(&swarm, json!({ "TaskTemplate": placed("node.labels.edge==yes") }));
     pass(10).await;
     says(&swarm, &["status"], 1, &["none satisfies node.labels.edge==yes"]).await;
-    says(&swarm, &["why", "web"], 1, &["--label-add edge=yes"]).await;
+    says(&swarm, &["why", "web"], 1, &["pinnace node label node-2 edge=yes"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -147,7 +147,7 @@ async fn a_rollout_that_waits_for_its_own_port_is_stuck_until_the_order_changes(
         let why = says(&swarm, &["why", "web"], 1, &["with start-first", "port 8080/tcp", hint]).await;
         assert_eq!(why.contains("add a node"), mode != global(), "{why}");
         desk.press("W");
-        desk.wait("the hint", 10, |text| text.contains(hint)).await;
+        desk.wait("the hint", 10, |text| text.contains(&hint.replace("docker", "docker --context sim"))).await;
         update(&swarm, json!({ "UpdateConfig": { "Order": "stop-first" }, "TaskTemplate": { "ForceUpdate": 1 } }));
         pass(60).await;
         says(&swarm, &["status"], 0, &["ok", "3/3"]).await;

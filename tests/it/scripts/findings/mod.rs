@@ -210,33 +210,36 @@ async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLo
 
 /// Matches a verb's whole hint on a squeezed screen. Each command is there as it is, or as the key that does the same.
 fn in_console(hint: &str) -> regex::Regex {
-    const KEYS: [(&str, &str); 14] = [
-        ("add `--unverified`", "press!(intheplan)?"),
-        ("once this has run, `pinnace pins ", "ycopies"),
+    const KEYS: [(&str, &str); 18] = [
+        ("`--step`", "s(intheplan)?"),
+        ("`--unverified`", "!(intheplan)?"),
+        ("`docker login ", "l"),
+        ("`pinnace node ", "o"),
+        ("`pinnace pins ", "y"),
+        ("`pinnace set ", "e(ontheservice)?"),
         ("`--allow ", "o"),
         ("`--drift=accept`", "a"),
         ("`--order`", "shift-?down"),
         ("`--stop-first`", "u"),
         ("`--to", "b"),
         ("`--with all`", r"\*"),
-        ("`pinnace apply GROUP --drift`", "="),
+        ("`pinnace apply ", "="),
         ("`pinnace history ", "[hb]"),
         ("`pinnace inspect ", "i"),
         ("`pinnace logs ", "l"),
         ("`pinnace resume ", "h"),
         ("`pinnace rollback ", "r"),
     ];
-    // The console shows the reasons itself.
-    let hint = regex::Regex::new(r"^`pinnace why \S+` has the reasons$").unwrap().replace(hint, "");
-    let commands = regex::Regex::new(r"(add |once this has run, )?`(--|pinnace )[^`]*`( prints)?").unwrap();
-    let literal = |text: &str| regex::escape(&squeezed(text));
-    let mut found = commands.find_iter(&hint).map(|command| command.as_str());
+    let commands = regex::Regex::new(r"`(--|pinnace |docker login )[^`]*`").unwrap();
+    let literal = |text: &str| regex::escape(&squeezed(text)).replace("docker", r"docker(\-\-contextsim)?");
+    let with_cluster = |command: &str| format!("{}(--contextsim)?`?", literal(command.trim_end_matches('`')));
+    let mut found = commands.find_iter(hint).map(|command| command.as_str());
     let mut pattern = Vec::new();
-    for words in commands.split(&hint) {
+    for words in commands.split(hint) {
         pattern.push(literal(words));
         pattern.extend(found.next().map(|command| match KEYS.iter().find(|(start, _)| command.starts_with(start)) {
-            Some((_, key)) => format!("({}|{key})", literal(command)),
-            None => literal(command),
+            Some((_, key)) => format!("({}|{key})", with_cluster(command)),
+            None => with_cluster(command),
         }));
     }
     regex::Regex::new(&pattern.concat()).unwrap()

@@ -3,6 +3,7 @@
 mod builds;
 mod console;
 mod deploys;
+pub(super) mod hints;
 mod notes;
 mod reading;
 mod serving;
@@ -10,7 +11,7 @@ mod writing;
 
 use std::fmt::Write as _;
 
-use pinnace::cli::{Out, Transcript, check_arguments, run_on};
+use pinnace::cli::{Out, Transcript, run_on};
 use sha2::{Digest as _, Sha256};
 
 use super::databases::pass;
@@ -139,7 +140,8 @@ impl Terminal {
             let is_to_copy = row.split(' ').any(|word| word.len() > COLUMNS * 3 / 4);
             assert!(is_to_copy, "`{line}` has a row that is too long: {row}\n{screen}");
         }
-        assert_hints_parse(&screen);
+        hints::check(&line.split(' ').collect::<Vec<_>>(), &screen, None);
+        hints::follow(&self.swarm.at("prod-swarm-manager-01").given, &screen).await;
         writeln!(self.shown, "$ pinnace {line}\n{}\n", rows.join("\n")).unwrap();
         rows
     }
@@ -156,32 +158,4 @@ pub(super) fn screen_of(written: &str) -> String {
     let mut parser = vt100::Parser::new(400, 400, 0);
     parser.process(written.replace('\n', "\r\n").as_bytes());
     parser.screen().contents().lines().fold(String::new(), |screen, row| screen + row.trim_end() + "\n")
-}
-
-/// Checks that each command in backquotes is one. A word in capitals stands for a value, and a verb alone only names it.
-pub(super) fn assert_hints_parse(text: &str) {
-    for command in text.lines().flat_map(|line| line.split('`').skip(1).step_by(2)) {
-        let words = shell_words(command);
-        if words.len() < 3 || words[0] != "pinnace" || command.contains(['…', '\\']) {
-            continue;
-        }
-        let is_placeholder = |word: &str| word.bytes().all(|byte| byte.is_ascii_uppercase());
-        let words: Vec<&str> = words.iter().map(|word| if is_placeholder(word) { "1" } else { word }).collect();
-        assert_eq!(check_arguments(&words), Ok(()), "`{command}` in:\n{text}");
-    }
-}
-
-fn shell_words(command: &str) -> Vec<String> {
-    let mut is_quoted = false;
-    let words = command.split(|letter| {
-        is_quoted ^= letter == '\'';
-        letter == ' ' && !is_quoted
-    });
-    words.filter(|word| !word.is_empty()).map(|word| word.replace('\'', "")).collect()
-}
-
-#[test]
-#[should_panic(expected = "--no-such-flag")]
-fn a_hint_that_does_not_parse_is_noticed() {
-    assert_hints_parse("hint: `pinnace rollback shop --no-such-flag` helps");
 }

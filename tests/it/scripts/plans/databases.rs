@@ -89,7 +89,7 @@ async fn a_database_that_may_stop_later_than_docker_waits_is_warned_of() {
     let (operator, most) = (swarm.at("node-1"), most_servers(&swarm));
     for verb in [&apply[..], &["redeploy", "db"]] {
         let said = operator.run(verb).await.exit(3);
-        assert!(said.has(warning) && said.has("`pinnace scale db=0 --context given`"), "{said:?}");
+        assert!(said.has(warning) && said.has("`pinnace scale db=0`"), "{said:?}");
     }
     for verb in [&["scale", "db=0", "--ack"][..], &apply, &["scale", "db=1", "--ack", "--settle", "0"]] {
         assert!(!operator.run(verb).await.exit(0).has(warning));

@@ -61,15 +61,11 @@ async fn the_plan_says_first_what_else_changed() {
         let said = operator.run(verb).await.exit(3);
         let lines: Vec<&str> = said.out.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         assert!(lines[1].starts_with("warning other-edit: web: environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
-        assert!(
-            lines[2].contains("`pinnace rollback web --context given`") && !said.out.contains("exit:1"),
-            "{}",
-            said.out
-        );
+        assert!(lines[2].contains("`pinnace rollback web`") && !said.out.contains("exit:1"), "{}", said.out);
     }
     for verb in [&["scale", "web=3"][..], &["rollback", "web", "--image-only"]] {
         let out = operator.run(verb).await.out;
-        assert!(out.contains("`pinnace rollback web --context given` undoes that edit"), "{out}");
+        assert!(out.contains("`pinnace rollback web` undoes that edit"), "{out}");
     }
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "web").await;
@@ -96,7 +92,7 @@ async fn a_rollback_is_advised_also_after_a_further_update() {
         pass(8).await;
         let said = operator.run(&["redeploy", "web"]).await.exit(3);
         assert!(said.out.contains("environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
-        assert!(said.out.contains("`pinnace rollback web --context given`"), "{}", said.out);
+        assert!(said.out.contains("`pinnace rollback web`"), "{}", said.out);
         operator.run(&["rollback", "web", "--settle", "0"]).await.exit(0);
         assert_eq!(healthy(&swarm).await, 3);
     }
@@ -163,7 +159,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     pass(20).await;
     let operator = swarm.at("node-1");
     let said = operator.run(&["rollback", "cron-box", "--image-only"]).await.exit(1);
-    assert!(said.out.contains("`pinnace rollback cron-box --context given` undoes that edit"), "{}", said.out);
+    assert!(said.out.contains("`pinnace rollback cron-box` undoes that edit"), "{}", said.out);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;
     desk.press("R");

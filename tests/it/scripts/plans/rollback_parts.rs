@@ -84,6 +84,7 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     let out = operator.run(&["history", "site"]).await.out;
     assert!(out.contains("web: rollback to the earlier environment SIM_BEHAVIOUR"), "{out}");
+    let out = operator.run(&["history", "site", "--verbose"]).await.out;
     assert!(has_row(&out, "site_web: restores environment SIM_BEHAVIOUR"), "{out}");
 }
 

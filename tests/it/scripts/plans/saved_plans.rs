@@ -76,7 +76,7 @@ async fn a_plan_of_a_moved_swarm_is_refused_and_says_what_moved() {
             operator.run(&["apply", &file]).await.exit(3)
         };
         assert!(said.err.contains(told), "{what}: {}", said.err);
-        assert!(said.err.contains("hint: plan again: `pinnace plan stack/shop"), "{what}: {}", said.err);
+        assert!(said.err.contains("hint: plan again with the command that saved it"), "{what}: {}", said.err);
         assert_eq!(swarm.specs(&SHOP).await, specs, "{what}");
         assert!(operator.calls().iter().all(|call| !call.is_write()), "{what}");
     }

@@ -21,6 +21,8 @@ pub(super) struct Stage {
     pub(super) met: Mutex<BTreeMap<(Fault, Step), u32>>,
     pub(super) closed: Mutex<Option<Instant>>,
     pub(super) under_way: AtomicUsize,
+    /// All that the verbs have printed.
+    pub(super) printed: Mutex<String>,
     began: Instant,
 }
 
@@ -32,6 +34,7 @@ impl Stage {
             met: Mutex::default(),
             closed: Mutex::default(),
             under_way: AtomicUsize::new(0),
+            printed: Mutex::default(),
             began: Instant::now(),
         };
         stage.observe(Cause::Itself);

@@ -29,6 +29,7 @@ use sequence::{Op, OperatorCommand, Sequence, What, cells};
 use step::Step;
 use tokio::sync::mpsc;
 
+use super::output::hints;
 use super::safety::admission::admitted;
 use super::*;
 use crate::support::sample;
@@ -99,7 +100,7 @@ impl Someone {
     }
 
     async fn run(&self, verb: &str, args: &[String]) -> String {
-        let mut words = vec!["pinnace", verb];
+        let mut words = vec!["pinnace", "--context", "given", verb];
         words.extend(args.iter().map(String::as_str));
         if verb != "history" {
             words.extend(["--settle", "0", "--stuck", "10", "--json"]);
@@ -115,7 +116,10 @@ impl Someone {
                 "does not end".to_owned()
             }
         };
-        let (_, err) = kept.lock().unwrap().clone();
+        let (out, err) = kept.lock().unwrap().clone();
+        let printed = out + &err;
+        hints::check(&words[3..], &printed, Some("given"));
+        *self.line.stage.printed.lock().unwrap() += &printed;
         format!("{told}: {} {}: {}", verb, args.join(" "), err.replace('\n', " · "))
     }
 
@@ -247,6 +251,8 @@ async fn play(sequence: &Sequence) -> Came {
     tokio::time::sleep(Duration::from_secs(300)).await;
     stage.observe(monitor::Cause::Itself);
     stage.judge(monitor::Judge::ended);
+    let printed = stage.printed.lock().unwrap().clone();
+    hints::follow(&stage.swarm.at("node-1").given, &printed).await;
     let met = stage.met.lock().unwrap().clone();
     stage.judge(|judge| Came { wrong: judge.wrong.clone(), story: judge.story.clone(), met })
 }

@@ -69,7 +69,7 @@ async fn a_migration_runs_again_only_when_it_is_named() {
         });
         pass(400).await;
         release(&swarm, &[("migrate", "1.1.0"), ("web", web)]).await;
-        says(&roll_back(&swarm.at("node-1"), options).await.exit(0), "`pinnace rollback shop_migrate --context given`");
+        says(&roll_back(&swarm.at("node-1"), options).await.exit(0), "`pinnace rollback shop_migrate`");
         assert_eq!([tag(&swarm, "shop_migrate"), tag(&swarm, "shop_web")], ["1.1.0", "1.0.0"]);
         roll_back(&swarm.at("node-1"), &["shop_migrate"]).await.exit(0);
         assert_eq!(tag(&swarm, "shop_migrate"), "1.0.0");

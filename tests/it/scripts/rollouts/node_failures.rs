@@ -44,7 +44,7 @@ async fn what_no_node_takes_is_left_and_not_undone() {
     let said = apply(&operator, &["a", "b"], &["--settle", "0", "--stuck", "20"]).await.exit(5);
     let told = said.json();
     assert_eq!((&told["outcome"], &told["units"]), (&json!("partial"), &json!(["failed", "untouched"])));
-    assert!(why(&told).contains("stuck: no suitable node") && why(&told).contains("--availability active"), "{told:#}");
+    assert!(why(&told).contains("stuck: no suitable node") && why(&told).contains("`pinnace why s_a`"), "{told:#}");
     assert!(said.err.contains("pinnace rollback s#1"), "{}", said.err);
     assert!(swarm.spec("s_a").await.contains("app:new"));
 }
@@ -128,7 +128,7 @@ async fn a_question_that_goes_by_itself() {
                 && text.contains("K  keep")
         })
         .await;
-        assert!(desk.text().contains("Activate a node"), "{}", desk.text());
+        assert!(desk.text().contains("Activate or label a node"), "{}", desk.text());
         match answer {
             "" => {
                 node(&swarm, "node-3", "active");

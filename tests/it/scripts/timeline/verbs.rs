@@ -186,7 +186,7 @@ async fn a_drain_that_pauses_a_rollout_does_not_fail_its_release() {
             drain.await;
             pass(30).await;
             assert_eq!(state(&swarm, "s_api").await, "paused");
-            assert!(ask(&swarm, &["why", "s_api"]).await.has("docker service update --detach s_api"));
+            assert!(ask(&swarm, &["why", "s_api"]).await.has("pinnace resume s_api --continue"));
             assert!(operator.run(&["wait", "s", "--rollback"]).await.exit(1).has("continues it"));
         }
         let verdict = if is_ours { "running" } else { "ran" };

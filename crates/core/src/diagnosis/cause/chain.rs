@@ -10,10 +10,11 @@ use crate::history::{Deploy, last_deploy};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
+use crate::text::command::Command;
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::timeline::limits::{SLACK, USUAL_START};
-use crate::world::{RootRemedy, ServiceEventKind, World};
+use crate::world::{ServiceEventKind, World};
 
 /// The most services that are looked at for one diagnosis.
 const VISITS: usize = 32;
@@ -84,7 +85,7 @@ impl<'a> Chain<'a> {
                     None if world.used_by(service).any(|other| self.is_on_path(other)) => {}
                     _ => {
                         let at = deployed.or((!trouble.began.is_forgotten).then_some(trouble.began.at));
-                        let remedy = deployed.map(|_| RootRemedy::RollBack);
+                        let remedy = deployed.map(|_| Command::rollback(&service.name));
                         found.push(UsedService { remedy, ..UsedService::of(service, Event::Fails, at) });
                     }
                 }
@@ -146,7 +147,7 @@ pub(crate) fn replicas_before_stop(world: &World, service: &Service) -> u64 {
 }
 
 fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
-    let remedy = Some(RootRemedy::Start(replicas_before_stop(world, service)));
+    let remedy = Some(Command::Scale(service.name.clone(), replicas_before_stop(world, service)));
     let at = last_stop(world, service).map(|(_, at)| at).or(service.updated);
     UsedService { remedy, ..UsedService::of(service, Event::ScaledToZero, at) }
 }
@@ -167,7 +168,7 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
             let at = Some(deploy.at);
             let is_repair = was_failing(world, &timeline, deploy.at);
             // To undo a repair would bring back what failed.
-            let remedy = (!is_repair && service.rollback().is_none()).then_some(RootRemedy::RollBack);
+            let remedy = (!is_repair && service.rollback().is_none()).then(|| Command::rollback(&service.name));
             Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),

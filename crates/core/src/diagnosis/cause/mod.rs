@@ -21,11 +21,13 @@ pub use symptom::{Symptom, short_error};
 
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
+use super::next_step::step;
 use crate::diagnosis::{Diagnosis, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
 use crate::swarm::postmortem::{Postmortem, Topic};
 use crate::swarm::{HealthState, Node, Service, Task};
+use crate::text::command::Command;
 use crate::text::name_list::{counted, join_names};
 use crate::world::World;
 
@@ -38,7 +40,7 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
     let victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
     let is_wrong = world.state(&service.id).is_trouble();
     if !is_wrong && let Some(root) = root {
-        let next = Some(words::mend_root(&service.name, root.remedy));
+        let next = Some(words::mend_root(&service.name, root.remedy.clone()));
         return Some(Diagnosis { is_wrong: true, symptom: blame(&victims), next, victims, ..Diagnosis::default() });
     }
     let trouble = Trouble::of(world, service)?;
@@ -73,6 +75,13 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
     if is_wrong || trouble.health.state == HealthState::Updating {
         let mended = worded.iter().find(|worded| !is_by_deploy || worded.suspect.kind == SuspectKind::Deploy);
         diagnosis.next = mended.map(|worded| worded.next.clone());
+    }
+    if world.can_finish_update(service)
+        && world.timeline(service).has_recovered()
+        && !world.errs_since_deploy(&service.id)
+    {
+        let text = "its new tasks work now, so finish the update";
+        diagnosis.next = Some(step(text, Command::FinishUpdate(service.name.clone())));
     }
     diagnosis.suspects = worded.into_iter().map(|worded| worded.suspect).collect();
     Some(diagnosis)

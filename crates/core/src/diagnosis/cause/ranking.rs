@@ -11,8 +11,9 @@ use super::trouble::Trouble;
 use crate::history::{Past, TargetSearch, default_target, has_own_trouble, revisions, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
+use crate::text::command::Command;
 use crate::timeline::RunVerdict;
-use crate::world::{Causes, Root, RootRemedy, World};
+use crate::world::{Causes, Root, World};
 
 /// The most services that are compared.
 const COMPARED: usize = 100;
@@ -27,9 +28,9 @@ pub fn causes(world: &World) -> &Arc<Causes> {
             if trouble.health.state.is_trouble()
                 && let Some((root, remedy)) = root_among(&suspects)
             {
-                let root = causes.roots.entry(root.id.clone()).or_insert(Root { victims: Vec::new(), remedy });
+                let root = causes.roots.entry(root.id.clone()).or_insert(Root { victims: Vec::new(), remedy: None });
                 root.victims.push(trouble.service.id.clone());
-                root.remedy = root.remedy.or(remedy);
+                root.remedy = root.remedy.take().or(remedy);
             }
         }
         causes
@@ -50,7 +51,7 @@ pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
 
 /// Returns whether others likely fail for the last deploy of a service.
 pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
-    causes(world).roots.get(&service.id).is_some_and(|root| root.remedy == Some(RootRemedy::RollBack))
+    causes(world).roots.get(&service.id).is_some_and(|root| matches!(root.remedy, Some(Command::Rollback(..))))
 }
 
 /// Returns whether a service has to go back to what worked although its tasks may look healthy: it breaks others, or its deploy
@@ -72,13 +73,13 @@ pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
 }
 
-fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<RootRemedy>)> {
+fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<Command>)> {
     let Cause::Service(used) = &suspects.first().filter(|first| first.holds())?.cause else { return None };
-    (!matches!(used.event, Event::Returned)).then_some((used.service?, used.remedy))
+    (!matches!(used.event, Event::Returned)).then_some((used.service?, used.remedy.clone()))
 }
 
 /// Returns the service that is likely why one is in trouble, if pinnace has a way back for it.
-pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, RootRemedy)> {
+pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Command)> {
     if !world.state(&victim.id).is_trouble() {
         return None;
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::history::Deploy;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
+use crate::text::command::Command;
 use crate::time::Time;
-use crate::world::RootRemedy;
 
 /// What ties a suspect to the failure, the weakest first. Time alone, a shared network or an exit code is no link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -150,7 +150,7 @@ pub(super) struct UsedService<'a> {
     pub fails_others: bool,
     /// Set if the event is a change that ended its own failures.
     pub is_repair: bool,
-    pub remedy: Option<RootRemedy>,
+    pub remedy: Option<Command>,
 }
 
 impl<'a> UsedService<'a> {

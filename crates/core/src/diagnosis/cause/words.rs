@@ -4,18 +4,19 @@ use super::rules::limits::SLOW_CRASH;
 use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
 use super::trouble::Trouble;
 use crate::diagnosis::cause::causes;
-use crate::diagnosis::next_step::{advice, free_space, remedy, step};
-use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
+use crate::diagnosis::next_step::{advice, free_space, step};
+use crate::diagnosis::{DiagnosisSuspect, NextStep, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, same, short};
 use crate::swarm::{Availability, Node, NodeState, ServiceMode};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
 use crate::timeline::Surplus;
-use crate::world::RootRemedy;
 use crate::world::exposure::Exposure;
 
 pub(super) struct Worded {
@@ -46,20 +47,20 @@ impl Worded {
     }
 }
 
-pub(super) fn mend_root(name: &str, way: Option<RootRemedy>) -> NextStep {
+pub(super) fn mend_root(name: &str, way: Option<Command>) -> NextStep {
     match way {
-        Some(RootRemedy::RollBack) => remedy(format!("roll {name} back"), Remedy::RollBack(name.to_owned())),
-        Some(RootRemedy::Start(count)) => remedy(format!("start {name} again"), Remedy::Start(name.to_owned(), count)),
-        None => remedy("read the log", Remedy::ReadLog(name.to_owned())),
+        Some(command @ Command::Scale(..)) => step(format!("start {name} again"), command),
+        Some(command) => step(format!("roll {name} back"), command),
+        None => step("read the log", Command::Logs(name.to_owned())),
     }
 }
 
 pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
     let look = format!("look at the disk, network and engine log of {}", node.hostname);
     match node.availability {
-        Availability::Active if can_move => remedy(
+        Availability::Active if can_move => step(
             "keep new tasks off it, and look at its disk, network and engine log",
-            Remedy::Pause(node.hostname.clone()),
+            Command::PauseNode(node.hostname.clone()),
         ),
         Availability::Active => advice(look),
         _ => advice(look + " before you activate it"),
@@ -118,7 +119,7 @@ impl Trouble<'_> {
                     SuspectKind::Node,
                     &node.hostname,
                     text,
-                    step("continue it", "docker service update --detach", name),
+                    step("continue it", Command::FinishUpdate(name.to_owned())),
                 )
                 .certain(true)
             }
@@ -127,7 +128,7 @@ impl Trouble<'_> {
             Cause::NodeAway(node) => {
                 let host = &node.hostname;
                 let next = if node.state == NodeState::Ready {
-                    remedy("activate it, if it is ready for tasks", Remedy::Activate(host.clone()))
+                    step("activate it, if it is ready for tasks", Command::ActivateNode(host.clone()))
                 } else {
                     advice(format!("bring {host} back"))
                 };
@@ -154,8 +155,9 @@ impl Trouble<'_> {
                 let text = format!("{on} {has} the volume {} with other options", volume.name);
                 // The containers of tasks that never started outlast them, and hold the volume.
                 let filter = quoted(&format!("volume={}", volume.name));
-                let command = format!("docker ps -aqf {filter} | xargs -r docker rm; docker volume rm");
-                Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, &command, &volume.name))
+                let command =
+                    format!("docker ps -aqf {filter} | xargs -r docker rm; docker volume rm {}", quoted(&volume.name));
+                Worded::new(SuspectKind::VolumeOptions, &volume.name, text, step(how, Command::Line(command)))
                     .certain(volume.is_certain)
                     .because("A volume keeps the options that it was created with.")
             }
@@ -169,11 +171,14 @@ impl Trouble<'_> {
                 SuspectKind::Placement,
                 name,
                 "no node accepts its task",
-                remedy("see what each node lacks", Remedy::SeePlacement(name.to_owned())),
+                step("see what each node lacks", Command::WhyPending(name.to_owned())),
             )
             .certain(true),
             Cause::RepeatedJob => {
-                let next = step(format!("remove it; {}", Surplus::REMEDY), "docker service rm", name);
+                let next = step(
+                    format!("remove it; {}", Surplus::REMEDY),
+                    Command::Line(format!("docker service rm {}", quoted(name))),
+                );
                 Worded::new(SuspectKind::Restarts, name, Surplus::CAUSE, next)
                     .because("That is a fault of Docker's (moby#53632).")
             }
@@ -184,7 +189,7 @@ impl Trouble<'_> {
                     SuspectKind::Restarts,
                     name,
                     text,
-                    remedy("once it can work, start it again", Remedy::Redeploy(name.to_owned())),
+                    step("once it can work, start it again", Command::Redeploy(name.to_owned(), Vec::new())),
                 )
                 .certain(true)
             }
@@ -199,7 +204,7 @@ impl Trouble<'_> {
         }
         let name = &self.service.name;
         let next = if suspects.iter().any(|suspect| suspect.objection == Some(Objection::UnprovenImage)) {
-            remedy("choose a revision from before both", Remedy::ChooseRevision(name.clone()))
+            step("choose a revision from before both", Command::Revisions(name.clone()))
         } else {
             mend_root(name, None)
         };
@@ -225,9 +230,10 @@ impl Trouble<'_> {
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
         let name = &self.service.name;
         let (limit, next) = match self.service.memory_limit {
-            Some(limit) => {
-                (format!(" (limit {})", memory(limit)), remedy("raise the limit", Remedy::RaiseLimit(name.clone())))
-            }
+            Some(limit) => (
+                format!(" (limit {})", memory(limit)),
+                step("raise the limit", Command::Set(name.clone(), vec![Flag::LimitMemory])),
+            ),
             None => (
                 " (no limit)".to_owned(),
                 advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
@@ -247,9 +253,9 @@ impl Trouble<'_> {
         let (what, next) = if self.is_taken_back {
             ("the update", mend_root(name, None))
         } else if self.service.rollback().is_some() {
-            ("its rollback", remedy("choose another revision", Remedy::ChooseRevision(name.clone())))
+            ("its rollback", step("choose another revision", Command::Revisions(name.clone())))
         } else {
-            ("its own deploy", remedy("roll it back", Remedy::RollBack(name.clone())))
+            ("its own deploy", step("roll it back", Command::Rollback(name.clone(), Vec::new())))
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
             match link {
@@ -274,15 +280,15 @@ impl Trouble<'_> {
             Event::Removed => format!("{name} was removed"),
             Event::Absent => format!("no service answers to {name} in its networks"),
         };
-        let next = match (&used.event, used.remedy) {
+        let next = match (&used.event, used.remedy.clone()) {
             (Event::Returned, _) => advice("wait and see whether the new tasks stay up"),
             (Event::Removed, _) => advice(format!("deploy {name} again")),
             (Event::Absent, _) => {
                 advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
             }
-            (Event::Fails, None) => step("find its cause", "pinnace why", name),
+            (Event::Fails, None) => step("find its cause", Command::Why(name.to_owned())),
             (_, None) if self.health.gave_up.is_some() => {
-                remedy(format!("start it again once {name} works"), Remedy::Redeploy(own.clone()))
+                step(format!("start it again once {name} works"), Command::Redeploy(own.clone(), Vec::new()))
             }
             (_, remedy) => mend_root(name, remedy),
         };
@@ -325,8 +331,15 @@ impl Trouble<'_> {
         let image = self.failures.first().map_or(self.service.image(), |task| &task.image);
         let (name, host) = (&self.service.name, ImageRef::parse(image).map(|image| image.host).unwrap_or_default());
         // Without a digest there is no build to keep.
-        let newest = if image.contains('@') { "" } else { " --newest" };
-        let send = |text: &str| step(text, &format!("pinnace redeploy{newest} --send-credentials"), name);
+        let mut flags = if image.contains('@') { Vec::new() } else { vec![Flag::Newest] };
+        flags.push(Flag::SendCredentials);
+        // A login alone restarts nothing, and Docker tries the missing tasks again.
+        let renew = if self.health.running > 0 && self.health.gave_up.is_none() {
+            Command::Set(name.clone(), vec![Flag::SendCredentials])
+        } else {
+            Command::Redeploy(name.clone(), flags)
+        };
+        let send = |text: &str| step(text, renew.clone());
         let look = advice(format!("on {on}, check the engine's log, the disk, and the connection to {host}"));
         match facts.image(image) {
             _ if self.is_over() => Worded::new(SuspectKind::Image, image, "the pull failed", look).certain(true),
@@ -343,8 +356,7 @@ impl Trouble<'_> {
                 let next = if image.contains('@') {
                     step(
                         "push that build again, or use the image that its tag points to now",
-                        "pinnace redeploy --newest",
-                        name,
+                        Command::Redeploy(name.clone(), vec![Flag::Newest]),
                     )
                 } else {
                     advice("push the image, or pin one that exists")
@@ -355,7 +367,7 @@ impl Trouble<'_> {
                 SuspectKind::Login,
                 &host,
                 why.sentence(&host, "such image"),
-                send(&format!("run `docker login {}`, then", quoted(&host))),
+                send(&format!("run {}, then", Command::Login(host.clone()))),
             ),
             Fact::Failed { why: LookupError::Unreachable(_), .. } => {
                 Worded::new(SuspectKind::Image, image, format!("{host} cannot be reached from this machine"), look)

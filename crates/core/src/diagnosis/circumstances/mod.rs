@@ -8,10 +8,11 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 
 use super::NEIGHBOURS;
+use super::NextStep;
 use super::cause::Trouble;
 use super::concerns::{self, ConcernKind, describe_move};
 use super::erring::{Erring, describe_quiet};
-use super::model::{Diagnosis, NextStep, Remedy, labelled};
+use super::model::{Diagnosis, labelled};
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
@@ -19,6 +20,7 @@ use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, LoggedError, Topic};
 use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
 use crate::text::clean;
+use crate::text::command::Command;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
 use crate::world::exposure::Exposure;
@@ -103,8 +105,8 @@ impl Circumstances {
     /// Returns it as labelled lines. One without a label continues the line before.
     pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
         let mut events: Vec<String> = self.events.iter().map(|event| event.describe(now)).collect();
-        // How far back something is known matters only where something is to be explained.
-        let is_asked = self.recurring_error.is_some() || self.places.is_some();
+        // How far back something is known matters only where something is to be explained, and no event does that.
+        let is_asked = events.is_empty() && (self.recurring_error.is_some() || self.places.is_some());
         events.extend(self.describe_reach(now).filter(|_| is_asked).map(|reach| format!("({reach})")));
         let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
         labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
@@ -130,7 +132,7 @@ impl Circumstances {
 /// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
 pub fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
     let diagnosed = diagnosis.and_then(|found| found.next.clone());
-    if diagnosed.as_ref().is_some_and(|next| !matches!(next.remedy, Some(Remedy::ReadLog(_)))) {
+    if diagnosed.as_ref().is_some_and(|next| !matches!(next.command, Some(Command::Logs(_)))) {
         return diagnosed;
     }
 

@@ -2,13 +2,15 @@
 
 use super::servers::{ServerSign, SuspectServer};
 use super::{Blame, Erring};
+use crate::diagnosis::NextStep;
 use crate::diagnosis::cause::replicas_before_stop;
-use crate::diagnosis::next_step::{advice, remedy, step};
-use crate::diagnosis::{NextStep, Remedy};
+use crate::diagnosis::next_step::{advice, step};
 use crate::history::{Deploy, Past};
 use crate::swarm::postmortem::{PreviousLog, Stretch, Topic};
 use crate::swarm::{HealthState, Service};
 use crate::text::clean;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::name_list::counted;
 use crate::time::span;
 use crate::timeline::limits::SETTLED;
@@ -105,17 +107,17 @@ impl Erring<'_> {
         match (&self.server, &self.deploy) {
             (Some(SuspectServer { service, sign }), _) => match sign {
                 ServerSign::Changed(write) => roll_back(&format!("roll {} back", service.name), service, write),
-                ServerSign::Down if self.world.state(&service.id) == HealthState::Stopped => remedy(
+                ServerSign::Down if self.world.state(&service.id) == HealthState::Stopped => step(
                     format!("start {} again", service.name),
-                    Remedy::Start(service.name.clone(), replicas_before_stop(self.world, service)),
+                    Command::Scale(service.name.clone(), replicas_before_stop(self.world, service)),
                 ),
                 ServerSign::Down => {
-                    step(format!("see why {} does not run", service.name), "pinnace why", &service.name)
+                    step(format!("see why {} does not run", service.name), Command::Why(service.name.clone()))
                 }
-                _ => step(format!("look at {}", service.name), "pinnace why", &service.name),
+                _ => step(format!("look at {}", service.name), Command::Why(service.name.clone())),
             },
             (None, _) if self.blame == Blame::Release && Past::of(self.world, self.service).has_gone_back() => {
-                remedy("choose an earlier revision", Remedy::ChooseRevision(name))
+                step("choose an earlier revision", Command::Revisions(name))
             }
             (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
             _ if let [UnknownHost::Outside(host), ..] =
@@ -124,20 +126,17 @@ impl Erring<'_> {
                 advice(format!("check {host}, which is outside the swarm"))
             }
             _ if self.error.words.topic == Topic::Disk && !self.world.is_sampling() => {
-                remedy("measure the disks", Remedy::MeasureNodes(name))
+                step("measure the disks", Command::MeasureNodes(name))
             }
-            _ => remedy("read the log", Remedy::ReadLog(name)),
+            _ => step("read the log", Command::Logs(name)),
         }
     }
 }
 
 /// A service whose tasks run gets only its image back, unless the command asks for more.
 fn roll_back(text: &str, service: &Service, deploy: &Deploy<'_>) -> NextStep {
-    let mut next = remedy(text, Remedy::RollBack(service.name.clone()));
-    if !deploy.edits.is_empty() {
-        next.command += " --last-deploy";
-    }
-    next
+    let flags = if deploy.edits.is_empty() { Vec::new() } else { vec![Flag::LastDeploy] };
+    step(text, Command::Rollback(service.name.clone(), flags))
 }
 
 /// Says that the errors of a service have stopped, and that it has been silent since its deploy.

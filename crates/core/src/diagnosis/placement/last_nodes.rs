@@ -174,7 +174,7 @@ mod tests {
         world.apply(Observation::Nodes(nodes), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        diagnose(&world, &service).remedies.iter().map(|one| format!("{} | {}", one.text, one.command)).collect()
+        diagnose(&world, &service).remedies.iter().map(|one| format!("{} | {}", one.text, one.line())).collect()
     }
 
     fn down() -> Node {
@@ -185,9 +185,9 @@ mod tests {
     fn a_lost_label_goes_back_to_the_node_with_the_data() {
         let nodes = vec![sample::node("a"), sample::node("b")];
         let found = advice(LABEL, nodes.clone(), true);
-        assert!(found[0].ends_with("Its data (keys) is there | docker node update --label-add db=yes b"), "{found:?}");
+        assert!(found[0].ends_with("Its data (keys) is there | pinnace node label b db=yes"), "{found:?}");
         let found = advice(LABEL, nodes, false);
-        assert!(found[0].contains(WITHOUT) && found[0].ends_with("db=yes NODE"), "{found:?}");
+        assert!(found[0].contains(WITHOUT) && found[0].ends_with("NODE db=yes"), "{found:?}");
     }
 
     #[test]
@@ -208,11 +208,11 @@ mod tests {
     #[test]
     fn a_node_that_rejoined_is_known_by_its_name() {
         for (constraint, old, has_history, command) in [
-            (LABEL, Some(down()), true, "--label-add db=yes new-id"),
-            (LABEL, Some(down()), false, "--label-add db=yes new-id"),
-            (LABEL, None, true, "--label-add db=yes b"),
-            ("node.id==b-id", Some(down()), true, "--constraint-add node.id==new-id db"),
-            ("node.id==b-id", None, false, "--constraint-add node.id==new-id db"),
+            (LABEL, Some(down()), true, "label new-id db=yes"),
+            (LABEL, Some(down()), false, "label new-id db=yes"),
+            (LABEL, None, true, "label b db=yes"),
+            ("node.id==b-id", Some(down()), true, "--constraint-add node.id==new-id"),
+            ("node.id==b-id", None, false, "--constraint-add node.id==new-id"),
         ] {
             let mut nodes = vec![sample::node("a"), Node { id: "new-id".into(), ..sample::node("b") }];
             nodes.extend(old);

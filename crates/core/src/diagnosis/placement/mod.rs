@@ -13,12 +13,13 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
-pub use remedies::{PlacementRemedy, RemedyAction};
 
+use crate::diagnosis::NextStep;
 use crate::swarm::{
     HealthState, Node, NodeId, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceId, ServiceMode,
     Shortage, Task, TaskState,
 };
+use crate::text::command::Command;
 use crate::text::name_list::counted;
 use crate::text::{plural, quoted};
 use crate::world::World;
@@ -36,7 +37,7 @@ pub struct PlacementDiagnosis {
     /// What is not known, or may be out of date, one sentence each.
     pub notes: Vec<String>,
     /// What would help a pending task, the most likely first.
-    pub remedies: Vec<PlacementRemedy>,
+    pub remedies: Vec<NextStep>,
 }
 
 /// The reason why tasks are pending, in the engine's words and as computed.
@@ -280,25 +281,22 @@ const NOTE: &str = "a task stays in state New until it has an address in each of
                                nodes have; only the leader's log says why it gets none";
 
 /// Proposes more addresses in the networks of a service.
-fn remedy(world: &World, service: &Service) -> PlacementRemedy {
+fn remedy(world: &World, service: &Service) -> NextStep {
     let own = service.names.networks.iter().map(|id| world.network_name(id).flatten().unwrap_or(id));
     let mut networks: Vec<String> = own.map(str::to_owned).collect();
     let command = match networks.as_slice() {
         [one] if !service.uses_ingress() => {
-            format!(
-                "docker service update --network-rm {} --network-add NETWORK {}",
-                quoted(one),
-                quoted(&service.name)
-            )
+            let (network, name) = (quoted(one), quoted(&service.name));
+            Some(Command::Line(format!("docker service update --network-rm {network} --network-add NETWORK {name}")))
         }
-        _ => String::new(),
+        _ => None,
     };
     networks.extend(service.uses_ingress().then(|| "ingress".to_owned()));
     let text = format!(
         "network {} likely has no free address: run fewer tasks in it, or move the service to one with a larger subnet",
         networks.join(" or ")
     );
-    PlacementRemedy { action: RemedyAction::Other, text, command }
+    NextStep { text, command }
 }
 
 // The engine's sentences about tasks that no node fits. The words are those of swarmkit's `scheduler` package: each filter
@@ -519,14 +517,14 @@ mod tests {
             let mut setup = Setup::new();
             set(&mut setup);
             let found = setup.diagnose("").remedies;
-            found.into_iter().map(|one| format!("{} | {}", one.text, one.command)).collect::<Vec<_>>().join("\n")
+            found.into_iter().map(|one| format!("{} | {}", one.text, one.line())).collect::<Vec<_>>().join("\n")
         };
         let case = |nth: usize| move |setup: &mut Setup| CASES[nth].3(setup);
         let update = "docker service update";
         for (set, helps) in [
         (
             &case(0) as &dyn Fn(&mut Setup),
-            "activate a: it is drained, and the task could otherwise run there | docker node update --availability active a".to_owned(),
+            "activate a: it is drained, and the task could otherwise run there | pinnace node activate a".to_owned(),
         ),
         (&|setup| setup.node.state = NodeState::Down, "bring a back: the task could otherwise run there | ".into()),
         (
@@ -543,14 +541,14 @@ mod tests {
             format!("free 512 MiB of memory on a (proxy reserves 1 GiB of memory there), or lower what the service reserves, which restarts its tasks | {update} --reserve-memory SIZE web"),
         ),
         (&case(4), "install the log plugin gelf on a | ".into()),
-        (&case(5), "if a is meant for it, add the label disk=ssd | docker node update --label-add disk=ssd a".into()),
+        (&case(5), "if a is meant for it, add the label disk=ssd | pinnace node label a disk=ssd".into()),
         (
             &|setup| setup.web.constraints = vec!["node.hostname==b".into()],
             "no node satisfies node.hostname==b: correct it, or bring back the node that it refers to | ".into(),
         ),
         (
             &|setup| setup.web.constraints = vec!["node.platform.arch==amd64".into()],
-            format!("write `node.platform.arch==x86_64` instead of `node.platform.arch==amd64`: the engine compares the text that a node reports | {update} --constraint-rm node.platform.arch==amd64 --constraint-add node.platform.arch==x86_64 web"),
+            "write `node.platform.arch==x86_64` instead of `node.platform.arch==amd64`: the engine compares the text that a node reports | pinnace set web --constraint-rm node.platform.arch==amd64 --constraint-add node.platform.arch==x86_64".to_owned(),
         ),
         (&case(6), "pin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into()),
         (
@@ -571,7 +569,7 @@ mod tests {
                 setup.web.previous_placement = Some(Box::new(PlacementRules::default()));
                 setup.web.constraints = vec!["node.hostname==b".into()];
             },
-            format!("undo the last update: it changed what the service needs, and before it nothing refused a | {update} --rollback web\nno node satisfies node.hostname==b: correct it, or bring back the node that it refers to | "),
+            "undo the last update: it changed what the service needs, and before it nothing refused a | pinnace rollback web --last-deploy\nno node satisfies node.hostname==b: correct it, or bring back the node that it refers to | ".to_owned(),
         ),
         (&case(7), "free port 80/tcp on a: proxy uses it | ".into()),
         (&case(8), format!("add a node, or raise its maximum of 1 task per node | {update} --replicas-max-per-node 2 web")),

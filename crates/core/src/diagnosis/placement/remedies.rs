@@ -5,63 +5,28 @@ use std::mem::discriminant;
 use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
 use crate::diagnosis::cause::{is_suspect_node, way_back};
+use crate::diagnosis::next_step::{NextStep, advice, step};
 use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
-use crate::plan::NodeLabels;
 use crate::reference::short;
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeId, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage,
-    impossible, member_of, share_slot,
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage, impossible,
+    member_of, share_slot,
 };
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 
 /// The most nodes that are named for one remedy.
 const MOST: usize = 3;
 
-/// One way to help a pending task.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PlacementRemedy {
-    /// What it does, for whoever can do more than print it.
-    pub action: RemedyAction,
-    /// The instruction, with the reason why it helps.
-    pub text: String,
-    /// The command that does it; empty if no single command does.
-    pub command: String,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RemedyAction {
-    /// A rollback of the service, as a plan.
-    Rollback,
-    /// A pin to another image, as a plan.
-    PinImage,
-    /// A node that becomes active again; holds its id.
-    ActivateNode(NodeId),
-    /// Labels for a node; `verb` is the command that plans them.
-    LabelNode { node: NodeId, labels: NodeLabels, verb: String },
-    /// Anything else, for which pinnace has no plan.
-    Other,
-}
-
-impl RemedyAction {
-    /// Returns the word that JSON uses.
-    pub fn label(&self) -> &'static str {
-        match self {
-            Self::Rollback => "rollback",
-            Self::PinImage => "pin-image",
-            Self::ActivateNode(_) => "activate-node",
-            Self::LabelNode { .. } | Self::Other => "other",
-        }
-    }
-}
-
 /// A remedy with the nodes on which the task would then start; without any if that is open.
 struct Advice<'a> {
-    remedy: PlacementRemedy,
+    remedy: NextStep,
     nodes: Vec<&'a JudgedNode<'a>>,
 }
 
-impl PlacementRemedy {
+impl NextStep {
     fn on<'a>(self, nodes: impl IntoIterator<Item = &'a JudgedNode<'a>>) -> Advice<'a> {
         Advice { remedy: self, nodes: nodes.into_iter().collect() }
     }
@@ -71,12 +36,8 @@ impl PlacementRemedy {
     }
 }
 
-fn other(text: String, command: String) -> PlacementRemedy {
-    PlacementRemedy { action: RemedyAction::Other, text, command }
-}
-
 /// Finds what would help, the most likely first. A remedy for a node names everything that refuses that node.
-pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no_node: bool) -> Vec<PlacementRemedy> {
+pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no_node: bool) -> Vec<NextStep> {
     // The task of a global service is bound to its node, so no other node can help it.
     let could_help = |judged: &&JudgedNode<'_>| match judged.verdict {
         NodeVerdict::NoTask => has_no_node,
@@ -125,7 +86,7 @@ struct RemedySearch<'a> {
 }
 
 impl<'a> RemedySearch<'a> {
-    fn with_caveats(&self, advice: Advice<'_>) -> PlacementRemedy {
+    fn with_caveats(&self, advice: Advice<'_>) -> NextStep {
         let Advice { remedy, nodes } = advice;
         let mut sentences = vec![remedy.text];
         sentences.extend(self.last.describe_data(&nodes));
@@ -134,7 +95,7 @@ impl<'a> RemedySearch<'a> {
                 sentences.push(format!("But tasks fail on {}: look into that first", judged.name));
             }
         }
-        PlacementRemedy { text: sentences.join(". "), ..remedy }
+        NextStep { text: sentences.join(". "), ..remedy }
     }
 
     fn refused(&self) -> impl Iterator<Item = &'a JudgedNode<'a>> {
@@ -169,13 +130,11 @@ impl<'a> RemedySearch<'a> {
             _ => "the resources".to_owned(),
         });
         let (held, nodes) = (held.collect::<Vec<_>>().join(" and "), names(self.refused().filter(fits))?);
-        Some(other(
-            format!(
-                "switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
+        Some(step(format!("switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
                  new one runs. Each task is then down while it is replaced"
             ),
             // Without new tasks, the engine stops the old one and leaves the one that waits pending (seen on 28.5).
-            format!("docker service update --update-order stop-first --force {}", quoted(&service.name)),
+            docker_update("--update-order stop-first --force", service),
         ).on(self.refused().filter(fits)))
     }
 
@@ -207,18 +166,11 @@ impl<'a> RemedySearch<'a> {
         };
         let nodes = names(self.refused().filter(fits))?;
         let image = clean(&short(&target.editable_fields.image));
-        Some(
-            PlacementRemedy {
-                action: RemedyAction::Rollback,
-                text: format!("roll back to {image}: it is built for the platform of {nodes}"),
-                command: format!("pinnace rollback {}", quoted(&service.name)),
-            }
-            .on(self.refused().filter(fits)),
-        )
+        let text = format!("roll back to {image}: it is built for the platform of {nodes}");
+        Some(step(text, Command::rollback(&service.name)).on(self.refused().filter(fits)))
     }
 
-    /// Proposes the engine's own rollback if the last update changed the placement, and nothing refused some node before.
-    /// A plan of pinnace does not restore constraints and reservations.
+    /// Proposes to undo the last update if it changed the placement, and nothing refused some node before.
     fn last_update(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let (rules, editable_fields) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
@@ -232,11 +184,9 @@ impl<'a> RemedySearch<'a> {
         } else {
             format!(" (this also restores its image, {})", clean(&short(&editable_fields.image)))
         };
-        Some(other(
-            format!(
-                "undo the last update: it changed what the service needs, and before it nothing refused {nodes}{also}"
+        Some(step(format!("undo the last update: it changed what the service needs, and before it nothing refused {nodes}{also}"
             ),
-            format!("docker service update --rollback {}", quoted(&service.name)),
+            Command::Rollback(service.name.clone(), vec![Flag::LastDeploy]),
         ).on(self.refused().filter(fits)))
     }
 
@@ -249,18 +199,8 @@ impl<'a> RemedySearch<'a> {
         let service = self.service;
         let group = GroupKey::of(service);
         let member = if group.kind == GroupKind::Service { String::new() } else { format!("{}=", member_of(service)) };
-        Some(
-            PlacementRemedy {
-                action: RemedyAction::PinImage,
-                text: format!("pin an image that is built for {} ({names})", platforms.join(", ")),
-                command: format!(
-                    "pinnace plan {} --pin {}",
-                    quoted(&group.to_string()),
-                    quoted(&format!("{member}IMAGE"))
-                ),
-            }
-            .on(nodes),
-        )
+        let text = format!("pin an image that is built for {} ({names})", platforms.join(", "));
+        Some(step(text, Command::Plan(group.to_string(), vec![Flag::Pin(format!("{member}IMAGE"))])).on(nodes))
     }
 
     /// Proposes the nodes that would fit if they took tasks; one that is down only if no other would, or it has the data.
@@ -273,7 +213,7 @@ impl<'a> RemedySearch<'a> {
         let mut found = Vec::new();
         if let Some(names) = names(down.iter().copied()) {
             let text = format!("bring {names} back: the task could otherwise run there");
-            found.push(other(text, String::new()).on(down));
+            found.push(advice(text).on(down));
         }
         for judged in ready.into_iter().take(MOST) {
             let condition = node_conditions(self.input.world, judged.node)
@@ -281,39 +221,33 @@ impl<'a> RemedySearch<'a> {
                 .find(|condition| condition.since().is_some());
             let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
             let why = known.unwrap_or_else(|| judged.node.standing().to_owned());
-            found.push(
-                PlacementRemedy {
-                    action: RemedyAction::ActivateNode(judged.node.id.clone()),
-                    text: format!("activate {}: it is {why}, and the task could otherwise run there", judged.name),
-                    command: format!("docker node update --availability active {}", node_argument(judged)),
-                }
-                .on([judged]),
-            );
+            let text = format!("activate {}: it is {why}, and the task could otherwise run there", judged.name);
+            found.push(step(text, Command::ActivateNode(node_argument(judged))).on([judged]));
         }
         found
     }
 
     fn constraints(&self) -> Vec<Advice<'a>> {
         let service = self.service;
-        let name = quoted(&service.name);
         let impossible = impossible(service, &self.input.world.nodes);
         let mut found: Vec<Advice<'a>> = Vec::new();
         let replace = |old: &str, new: &str| {
-            format!("docker service update --constraint-rm {} --constraint-add {} {name}", quoted(old), quoted(new))
+            let flags = vec![Flag::ConstraintRemove(old.to_owned()), Flag::ConstraintAdd(new.to_owned())];
+            Command::Set(service.name.clone(), flags)
         };
         for (constraint, spelling) in &impossible {
             let Some(spelling) = spelling else { continue };
             let text = format!(
                 "write `{spelling}` instead of `{constraint}`: the engine compares the text that a node reports"
             );
-            found.push(other(text, replace(constraint, spelling)).anywhere());
+            found.push(step(text, replace(constraint, spelling)).anywhere());
         }
         for constraint in &service.constraints {
             if let Some(node) = demanded_id(constraint).and_then(|id| self.last.rejoined.get(id))
                 && let Some(judged) = self.refused().find(|judged| judged.node.id == node.id)
             {
                 let text = format!("name the new id of {} in the constraint: it has rejoined the swarm", node.hostname);
-                found.push(other(text, replace(constraint, &format!("node.id=={}", node.id))).on([judged]));
+                found.push(step(text, replace(constraint, &format!("node.id=={}", node.id))).on([judged]));
             }
         }
         if !found.is_empty() {
@@ -325,14 +259,12 @@ impl<'a> RemedySearch<'a> {
                 _ => None,
             });
             let labels: Vec<String> = labels.collect();
-            let options: Vec<_> = labels.iter().map(|label| format!("--label-add {}", quoted(label))).collect();
-            let planned = NodeLabels::read(&labels, &[]);
+            let add_to = |node: String| Command::LabelNode(node, labels.clone());
             let (labels, host) = (labels.join(", "), &judged.name);
-            let update = format!("docker node update {}", options.join(" "));
             // A command that can be pasted must not guess where the data is.
             if self.last.is_data_unlocated() && self.input.world.nodes.len() > 1 {
                 let text = format!("add the label {labels} to the node that has its data");
-                return vec![other(text, format!("{update} NODE")).anywhere()];
+                return vec![step(text, add_to("NODE".to_owned())).anywhere()];
             }
             let text = if self.last.has_rejoined(judged.node) {
                 format!("add the label {labels} to {host}: it has rejoined the swarm, and lost its labels")
@@ -341,28 +273,18 @@ impl<'a> RemedySearch<'a> {
             } else {
                 format!("if {host} is meant for it, add the label {labels}")
             };
-            let mut remedy = other(text, format!("{update} {}", node_argument(judged)));
-            if let Ok(labels) = planned {
-                let verb = format!("pinnace node label {} {}", node_argument(judged), labels.arguments("", "--rm "));
-                remedy.action = RemedyAction::LabelNode { node: judged.node.id.clone(), labels, verb };
-            }
-            found.push(remedy.on([judged]));
+            found.push(step(text, add_to(node_argument(judged))).on([judged]));
             return found;
         }
         for (constraint, _) in &impossible {
             found.push(
-                other(
-                    format!("no node satisfies {constraint}: correct it, or bring back the node that it refers to"),
-                    String::new(),
-                )
-                .anywhere(),
+                advice(format!("no node satisfies {constraint}: correct it, or bring back the node that it refers to"))
+                    .anywhere(),
             );
         }
         if found.is_empty() && self.input.world.candidates(service).is_empty() {
             let all = service.constraints.join(" and ");
-            found.push(
-                other(format!("no node satisfies {all} at once: correct or remove one"), String::new()).anywhere(),
-            );
+            found.push(advice(format!("no node satisfies {all} at once: correct or remove one")).anywhere());
         }
         found
     }
@@ -388,11 +310,7 @@ impl<'a> RemedySearch<'a> {
             ResourceKind::Generic(_) => None,
         };
         let options: Vec<_> = short.iter().filter_map(option).collect();
-        let command = if options.len() < short.len() {
-            String::new()
-        } else {
-            format!("docker service update {} {}", options.join(" "), quoted(&self.service.name))
-        };
+        let command = (options.len() == short.len()).then(|| docker_update(&options.join(" "), self.service));
         let (amounts, name, by) = (amounts.join(" and "), &judged.name, by.unwrap_or_default());
         let lower = "lower what the service reserves, which restarts its tasks";
         let text = if large.is_some() {
@@ -402,7 +320,7 @@ impl<'a> RemedySearch<'a> {
         } else {
             format!("{lower}: no node that it may use is large enough, even without other tasks")
         };
-        Some(other(text, command).on([judged]))
+        Some(NextStep { command, ..advice(text) }.on([judged]))
     }
 
     /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
@@ -419,7 +337,7 @@ impl<'a> RemedySearch<'a> {
                 let user = self.input.world.services.get(id).map_or(id.as_str(), |user| &user.name);
                 format!("free port {port} on {}: {user} uses it", judged.name)
             });
-            return Some(other(free.collect::<Vec<_>>().join("; "), String::new()).on([judged]));
+            return Some(advice(free.collect::<Vec<_>>().join("; ")).on([judged]));
         }
         let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service) == 0;
         let judged = only().find(is_leaving).or_else(|| only().next())?;
@@ -433,7 +351,7 @@ impl<'a> RemedySearch<'a> {
         } else {
             format!("run fewer tasks: each node has port {port} only once")
         };
-        Some(other(text, String::new()).on(is_leaving(&judged).then_some(judged)))
+        Some(advice(text).on(is_leaving(&judged).then_some(judged)))
     }
 
     fn maximum(&self) -> Option<Advice<'a>> {
@@ -442,9 +360,9 @@ impl<'a> RemedySearch<'a> {
         let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
         let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
         Some(
-            other(
+            step(
                 format!("{add}raise its maximum of {tasks} per node"),
-                format!("docker service update --replicas-max-per-node {} {}", most + 1, quoted(&service.name)),
+                docker_update(&format!("--replicas-max-per-node {}", most + 1), service),
             )
             .anywhere(),
         )
@@ -457,7 +375,7 @@ impl<'a> RemedySearch<'a> {
             _ => None,
         });
         let missing: Vec<_> = missing.collect();
-        Some(other(format!("install the {} on {}", missing.join(" and the "), judged.name), String::new()).on([judged]))
+        Some(advice(format!("install the {} on {}", missing.join(" and the "), judged.name)).on([judged]))
     }
 
     /// Returns the node that is easiest to make fit. One that a constraint excludes by its name, role or platform is never
@@ -510,8 +428,13 @@ impl<'a> RemedySearch<'a> {
         let reasons: Vec<String> = judged.refusals.iter().map(describe).collect();
         let role =
             if self.last.has_data(judged.node) { "ran the task last, and refuses it now" } else { "is the nearest" };
-        other(format!("{} {role}: {}", judged.name, reasons.join("; ")), String::new()).on([judged])
+        advice(format!("{} {role}: {}", judged.name, reasons.join("; "))).on([judged])
     }
+}
+
+/// Edits what `pinnace set` has no option for.
+fn docker_update(options: &str, service: &Service) -> Command {
+    Command::Line(format!("docker service update {options} {}", quoted(&service.name)))
 }
 
 /// Returns whether a node satisfies all constraints.
@@ -537,7 +460,7 @@ fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> 
 /// Returns the argument by which a command names a node: its id if several nodes share the host name.
 fn node_argument(judged: &JudgedNode<'_>) -> String {
     let Node { id, hostname, .. } = judged.node;
-    quoted(if judged.name == *hostname { hostname } else { id })
+    if judged.name == *hostname { hostname.clone() } else { id.to_string() }
 }
 
 /// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.

@@ -26,10 +26,7 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     };
     let hint = match why {
         LookupError::NotFound => format!("a node that lacks it cannot start it; {}", why.hint(host)).into(),
-        LookupError::Denied | LookupError::NoCredentials | LookupError::Credentials { .. } => {
-            Hint::from(why.hint(host)).or_log_in()
-        }
-        _ => why.hint(host).into(),
+        _ => why.hint(host),
     };
     LookupDiagnosis { code, cause, hint }
 }

@@ -1,5 +1,7 @@
 //! The reasons why a query to a registry failed, with one table of words for every screen, finding and command.
 
+use crate::text::command::Command;
+use crate::text::hint::Hint;
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
@@ -176,15 +178,17 @@ impl LookupError {
     }
 
     /// Returns the next step for the operator after a failed query to registry `host`, as an imperative.
-    pub fn hint(&self, host: &str) -> String {
-        match self {
+    pub fn hint(&self, host: &str) -> Hint {
+        let login = Command::Login(host.to_owned());
+        let advice = match self {
             Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
             // Docker Hub and Quay answer so for a repository that does not exist, too.
             Self::Denied => {
-                format!("a misspelled repository, missing rights or an expired token: run `docker login {host}` again")
+                return "check the repository's name and your rights; if your token has expired, log in again with "
+                    + login;
             }
             Self::NoCredentials => {
-                format!("if the repository's name is right, run `docker login {host}` as the user that runs pinnace")
+                return "if the repository's name is right, the user that runs pinnace has to log in: " + login;
             }
             Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),
             Self::OldFormat(_) => "build and push it again with a current version of Docker".to_owned(),
@@ -202,7 +206,8 @@ impl LookupError {
                     "what answers at {host} is not a registry, or not for this image: check its address and any proxy"
                 )
             }
-        }
+        };
+        advice.into()
     }
 }
 
@@ -230,7 +235,7 @@ mod tests {
             assert!(said.iter().all(|(other, _)| *other != clause), "{clause} stands for two kinds");
             assert_eq!(status(code).brief().strip_prefix("the registry"), clause.strip_prefix("r.io"));
             assert!(!hint.contains("itself has a fault") || status(code).is_server_error(), "{code}: {hint}");
-            said.push((clause, hint));
+            said.push((clause, hint.to_string()));
         }
         let blocked = LookupError::Status { code: 412, reason: "3 vulnerabilities".into() };
         assert_eq!(blocked.sentence("r.io", "such image"), "r.io blocks it by a policy (HTTP 412): 3 vulnerabilities");

@@ -31,6 +31,10 @@ pub enum ObjectStep {
     Login {
         service: ServiceId,
     },
+    /// Sends the spec as it is, which continues an update that Docker has paused.
+    Finish {
+        service: ServiceId,
+    },
     RemoveService {
         service: ServiceId,
         /// The service that takes one of its ports. It is then removed just before that one starts.
@@ -81,7 +85,7 @@ pub(crate) enum Stage {
     Sites,
     /// From here on the release works, and no failure takes it back.
     Periodic,
-    /// A login overwrites the previous spec.
+    /// These send the spec as it is, which overwrites the previous one.
     Logins,
     Removals,
 }
@@ -96,6 +100,7 @@ impl ObjectStep {
                 clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short(true))),
             ),
             Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
+            Self::Finish { .. } => ("update".to_owned(), "paused, and now continues".to_owned()),
             Self::RemoveService { makes_way_for: None, .. } => ("removed".to_owned(), "once the rest works".to_owned()),
             Self::RemoveService { makes_way_for: Some(taker), .. } => {
                 ("removed".to_owned(), clean(&format!("before {taker} starts, which takes its port")))
@@ -115,7 +120,9 @@ impl ObjectStep {
 impl Describe for ObjectStep {
     fn target(&self) -> Target<'_> {
         match self {
-            Self::Login { service } | Self::RemoveService { service, .. } => Target::Service(service),
+            Self::Login { service } | Self::Finish { service } | Self::RemoveService { service, .. } => {
+                Target::Service(service)
+            }
             _ => Target::Nothing,
         }
     }
@@ -125,6 +132,7 @@ impl Describe for ObjectStep {
             Self::Create { .. } | Self::CreateService { .. } => "create",
             Self::Relabel { .. } => "relabel",
             Self::Login { .. } => "log in",
+            Self::Finish { .. } => "finish",
             Self::RemoveService { .. } => "remove",
             Self::Watch { .. } => "check",
             Self::Verify => "verify",
@@ -137,6 +145,7 @@ impl Describe for ObjectStep {
             Self::CreateService { image, .. } => ("none", name(image)),
             Self::Relabel { .. } => ("its labels", "those of the file".to_owned()),
             Self::Login { .. } => ("its login", "the operator's".to_owned()),
+            Self::Finish { .. } => ("paused", "finished".to_owned()),
             Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
             Self::Watch { .. } => ("unchanged", "working".to_owned()),
             Self::Verify => ("not asked", "verified".to_owned()),
@@ -151,6 +160,7 @@ impl Describe for ObjectStep {
     fn command(&self, step: &Step) -> String {
         match self {
             Self::Login { .. } => format!("docker service update --with-registry-auth {}", quoted(&step.name)),
+            Self::Finish { .. } => format!("docker service update {}", quoted(&step.name)),
             Self::RemoveService { .. } => format!("docker service rm {}", quoted(&step.name)),
             Self::Watch { .. } => format!("docker service ps {}", quoted(&step.name)),
             Self::Verify => format!("curl --fail {}", quoted(&step.name)),
@@ -167,7 +177,7 @@ impl Describe for ObjectStep {
     }
 
     fn held_by(&self, _: EditedObject<'_>) -> HeldValues {
-        HeldValues { before: true, after: matches!(self, Self::Login { .. }) }
+        HeldValues { before: true, after: matches!(self, Self::Login { .. } | Self::Finish { .. }) }
     }
 }
 
@@ -201,6 +211,10 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
     }
 
+    pub fn finishes_update(&self) -> bool {
+        matches!(self.object(), Some(ObjectStep::Finish { .. }))
+    }
+
     pub fn only_watches(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Watch { .. }))
     }
@@ -230,7 +244,7 @@ impl Step {
     pub(crate) fn stage(&self) -> Stage {
         match self.object() {
             Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }) => Stage::Resources,
-            Some(ObjectStep::Login { .. }) => Stage::Logins,
+            Some(ObjectStep::Login { .. } | ObjectStep::Finish { .. }) => Stage::Logins,
             Some(ObjectStep::Verify) => Stage::Sites,
             Some(ObjectStep::RemoveService { makes_way_for: None, .. }) => Stage::Removals,
             Some(ObjectStep::RemoveService { .. }) => Stage::Services,

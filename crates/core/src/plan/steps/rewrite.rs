@@ -120,6 +120,7 @@ impl Rewrite {
             word: change.word.clone(),
             detail: if change.values.is_some() { change.detail() } else { change.key.name.clone() },
             is_taken: true,
+            is_new: change.how == PartEdit::Removed,
             obstacle: None,
         };
         self.beside_image().filter(is_part).map(planned).collect()

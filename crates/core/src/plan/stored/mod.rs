@@ -112,8 +112,19 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 10] =
-    ["image", "revision", "rewrite", "object", "watch", "verify", "control-plane", "scale", "node", "node-labels"];
+const KINDS: [&str; 11] = [
+    "image",
+    "revision",
+    "rewrite",
+    "object",
+    "watch",
+    "verify",
+    "finish",
+    "control-plane",
+    "scale",
+    "node",
+    "node-labels",
+];
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
@@ -121,6 +132,7 @@ fn kind(step: &Step) -> &str {
         StepKind::Image(image) if image.rewrite.is_some() => "rewrite",
         StepKind::Object(_) if step.only_watches() => "watch",
         StepKind::Object(_) if step.verifies() => "verify",
+        StepKind::Object(_) if step.finishes_update() => "finish",
         StepKind::Object(_) => "object",
         StepKind::Image(_) => "image",
         StepKind::ControlPlane(_) => "control-plane",
@@ -144,7 +156,9 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
     let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
-    if parks
+    if step.finishes_update() {
+        super::FINISH_VERSION
+    } else if parks
         || step.verifies()
         || step.probe().is_some_and(|probe| probe.host.is_some())
         || (step.removes_service() && step.rolls_out())

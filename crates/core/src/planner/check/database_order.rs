@@ -2,7 +2,9 @@
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
-use crate::text::{Control, quoted};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::quoted;
 use crate::world::World;
 
 /// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
@@ -28,8 +30,8 @@ fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWith
     let hint = match service.mode {
         ServiceMode::Replicated(_) => {
             format!(
-                "if it can take that long: `pinnace scale {}=0`, update this service alone, and scale it back",
-                quoted(&service.name)
+                "if it can take that long: {}, update this service alone, and scale it back",
+                Command::Scale(service.name.clone(), 0)
             )
         }
         _ => "if it can take that long, shorten its shutdown first, for example with a checkpoint".to_owned(),
@@ -41,7 +43,7 @@ fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWit
     if starts_first {
         let message =
             format!("{data}, and its update order is start-first: two servers would run on one data directory");
-        let hint = Control::StopFirst.or("--stop-first") + " makes this plan stop the old server first";
+        let hint = Flag::StopFirst + " makes this plan stop the old server first";
         return Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseStartFirst, message, hint));
     }
     if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {

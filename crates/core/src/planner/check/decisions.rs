@@ -6,7 +6,7 @@ use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{GroupKind, Service};
-use crate::text::{Control, Hint, quoted};
+use crate::text::command::Command;
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -23,10 +23,10 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 
 fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rewrite: &Rewrite) -> Vec<Finding> {
     let Inputs { world, group, .. } = *input;
-    let lines = format!("`pinnace pins {} --permanent`", quoted(&service.name));
+    let lines = Command::PermanentFix(service.name.clone());
     if !input.deploys_file() {
         let info = |message| input.finding(Severity::Info, Code::WillBeOverwritten, message);
-        let hint = Hint::from(&lines).in_console(Control::CopyFix) + " gives the lines to put into that file";
+        let hint = lines + " gives the lines to put into that file";
         return match group.kind {
             GroupKind::Stack => vec![info("the next deploy of the stack file undoes this").hint(hint)],
             GroupKind::Database => {

@@ -13,7 +13,8 @@ use crate::planner::check::{Checked, local_images, retries, signatures, stack_fi
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same, short_named};
 use crate::swarm::Service;
-use crate::text::{Control, Hint};
+use crate::text::Hint;
+use crate::text::command::Flag;
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -136,8 +137,8 @@ fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> F
         "{} was built on {host}, but its tasks may start on other nodes from now on",
         short_named(freed.image())
     );
-    let hint = Hint::from(format!("keep it on {host}, or push the image; if the other nodes have it too, "))
-        + Control::AcceptUnverified.press_or_add("--unverified");
+    let hint = Hint::from(format!("keep it on {host}, or push the image; if the other nodes have it too, use "))
+        + Flag::Unverified;
     Finding { severity: Severity::Warning, message, ..finding }.hint(hint)
 }
 

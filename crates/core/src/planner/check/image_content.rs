@@ -6,6 +6,7 @@ use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, bas
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
+use crate::text::command::Command;
 use crate::text::grouping::grouped;
 
 /// The annotation that holds an image's title (OCI image-spec, annotations).
@@ -20,7 +21,8 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         found.extend(why_undescribed(case).map(|why| {
             let message =
                 format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
-            case.all(Severity::Info, Code::NotChecked, message).hint("`pinnace inspect IMAGE` says why")
+            case.all(Severity::Info, Code::NotChecked, message)
+                .hint(Command::Inspect(case.image.text.clone()) + " says why")
         }));
         return found;
     };

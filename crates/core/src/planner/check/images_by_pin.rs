@@ -11,6 +11,7 @@ use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason
 use crate::planner::check::{about_image, data_step, image_check_input};
 use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, GroupKind, Service, is_postgres};
+use crate::text::command::Command;
 use crate::text::hint::Hint;
 use crate::world::World;
 
@@ -130,7 +131,7 @@ impl PinnedImage<'_> {
         };
         let hint = |name: &str| match age {
             Some(age) => Hint::from(age),
-            None => "roll back instead with " + Hint::rollback(name) + ", or pin another image",
+            None => "roll back instead with " + Command::rollback(name) + ", or pin another image",
         };
         let names = self.services.iter().map(|service| service.name.clone());
         Some(Finding::new(Severity::Info, Code::FallsBack, subject, message).on(names).service_hint(hint).on([]))

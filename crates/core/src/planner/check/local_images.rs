@@ -12,7 +12,7 @@ use crate::image::registry::{FactQuery, Facts, LocalOrigin, LookupError};
 use crate::plan::CandidateNode;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
-use crate::text::hint::Control;
+use crate::text::command::Flag;
 use crate::world::World;
 
 /// Returns why no registry has an image without a digest. Docker Hub asks for a login for a name that it does not know, and a
@@ -76,8 +76,8 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     }
     let cause = why.sentence(&case.image.host, "such image");
     let message = format!("{} is treated as a local image ({cause}){}", case.image.text, whereabouts(case, service));
-    let hint = Control::AcceptUnverified.press_or_add("--unverified")
-        + " to continue without a registry: a node that lacks the image cannot start it";
+    let hint =
+        "use " + Flag::Unverified + " to continue without a registry: a node that lacks the image cannot start it";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 

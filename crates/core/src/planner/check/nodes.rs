@@ -10,6 +10,7 @@ use crate::reference::short;
 use crate::swarm::{
     Database, GroupKey, ManagerVotes, Node, NodeState, Role, Service, ServiceMode, admits, candidates, member_of,
 };
+use crate::text::command::Command;
 use crate::text::{Problem, clean};
 use crate::world::exposure::Exposure;
 
@@ -60,7 +61,9 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
         found.extend(match task.fate {
             TaskFate::Lost | TaskFate::MayBeLost => {
                 let lost = about(Code::TaskLost, task.why.clone(), "").on([task.service.clone()]);
-                Some(lost.service_hint(|name| format!("start it again afterwards: `pinnace redeploy {name}`")))
+                Some(lost.service_hint(|name| {
+                    format!("start it again afterwards: {}", Command::Redeploy(name.to_owned(), Vec::new()))
+                }))
             }
             TaskFate::Stranded | TaskFate::MayStrand => {
                 let hint = match task.fate {
@@ -172,7 +175,6 @@ fn even(votes: ManagerVotes) -> Option<String> {
 
 /// Returns the reason why a node cannot be removed now; `None` if it can.
 pub fn removal_obstacle(node: &Node) -> Option<Problem> {
-    let name = clean(&node.hostname);
     if node.state != NodeState::Down {
         let message = format!("the node is {}: only a node that is down can be removed", node.state);
         return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
@@ -181,7 +183,7 @@ pub fn removal_obstacle(node: &Node) -> Option<Problem> {
         return None;
     }
     let message = "it is a manager, and counts for the majority as long as it is one";
-    Some(Problem::new(message, format!("demote it first: `pinnace node demote {name}`")))
+    Some(Problem::new(message, "demote it first with " + Command::DemoteNode(node.hostname.clone())))
 }
 
 /// Says why a node cannot be removed, else what is lost with it.
@@ -199,7 +201,10 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
         let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
         let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
         let message = format!("no remaining node satisfies its placement ({rules})");
-        let hint = "change its constraint, or give another node the label: `pinnace node label`";
+        let hint = format!(
+            "change its constraint, or label another node: {}",
+            Command::LabelNode("NODE".to_owned(), vec!["KEY=VALUE".to_owned()])
+        );
         found.push(Finding::new(Severity::Warning, Code::TaskStranded, clean(&service.name), message).hint(hint));
     }
     found

@@ -6,7 +6,9 @@ use crate::history::RollbackTarget;
 use crate::history::skipped;
 use crate::planner::{Inputs, about};
 use crate::swarm::{Service, SpecPart, part_differences};
-use crate::text::{Control, Hint, clean, quoted};
+use crate::text::clean;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 
 /// Warns if a service that has the `present` parts would get a password which a spec that worked had replaced. The `target` parts
 /// come from `way`.
@@ -49,17 +51,12 @@ pub(crate) fn check(
     let mut choices: Vec<&str> =
         old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();
     choices.dedup();
-    let option = format!("--without {}", quoted(&choices.join(",")));
+    let without = Flag::Without(choices.join(","));
     let how = match input.proposal.and_then(|proposal| proposal.release.as_ref()) {
         Some(release) => {
-            let command = format!(
-                "`pinnace rollback {} --release {} {option}`",
-                quoted(&input.group.to_string()),
-                release.choice.number
-            );
-            Hint::from(format!("`{option}`")).in_console(command)
+            Command::Rollback(input.group.to_string(), vec![Flag::Release(release.choice.number), without])
         }
-        None => Control::ToggleFold.or(option),
+        None => Command::With(without),
     };
     Some(about(service, Severity::Warning, Code::OldPassword, clean(&message)).hint("keep the current one with " + how))
 }

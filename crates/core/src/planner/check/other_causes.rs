@@ -6,24 +6,26 @@ use crate::plan::{ImageStep, Step};
 use crate::planner::about;
 use crate::reference::{same, short};
 use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
-use crate::text::{Control, Hint, clean, plural, quoted};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::{Hint, clean, plural};
 use crate::timeline::RunVerdict;
 use crate::world::{OtherEdit, World};
 
 /// Says that only the operator can undo an edit.
-pub(crate) fn copy_is_gone(world: &World) -> Hint {
+pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
     "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with "
-        + Hint::set_variable()
+        + Command::Set(service.to_owned(), vec![Flag::EnvAdd])
         + keep_copies(world)
 }
 
 /// Ends the hint of a rollback that lacks a copy.
-pub(crate) fn keep_copies(world: &World) -> &'static str {
+pub(crate) fn keep_copies(world: &World) -> Hint {
     // A new key would stand in the way of a saved one.
     if world.keeps_releases() || world.release_loss().is_some() {
-        ""
+        Hint::default()
     } else {
-        "; `pinnace releases enable` keeps such copies from now on"
+        "; " + Command::EnableReleases + " keeps such copies from now on"
     }
 }
 
@@ -93,9 +95,7 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
         })
     });
     let hint = match earlier {
-        Some(_) => {
-            "if this image needs the earlier state, take those parts too (" + Control::MarkAll.or("--with all") + ")"
-        }
+        Some(_) => "if this image needs the earlier state, take those parts too (" + Flag::WithAll + ")",
         None => "make sure that this image works with it".into(),
     };
     let (severity, message) = if came_later && !world.is_unsettled(service) {
@@ -140,15 +140,15 @@ fn can_undo(world: &World, service: &Service) -> bool {
 fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     let all = revisions(world, service);
     let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
-        Hint::rollback(&quoted(&service.name)) + " undoes that edit"
+        Command::rollback(&service.name) + " undoes that edit"
     } else {
-        Hint::rollback(&format!("{} --with all", quoted(&service.name))) + " can undo that edit"
+        Command::Rollback(service.name.clone(), vec![Flag::WithAll]) + " can undo that edit"
     };
     let is_released = world.releases(&GroupKey::of(service)).worked(&service.name).next().is_some();
     match (can_undo(world, service), is_posted && !is_released) {
         (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
         (true, false) => rollback,
-        (false, _) => copy_is_gone(world),
+        (false, _) => copy_is_gone(world, &service.name),
     }
 }
 
@@ -176,7 +176,9 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
 }
 
 fn cause_in_doubt(service: &Service, message: String) -> Finding {
-    let how = Hint::from(format!("`pinnace why {}`", quoted(&service.name)))
-        .in_console(Hint::from(Control::Logs) + " shows the logs");
+    let how = Command::Why(service.name.clone())
+        + " shows what is known, and "
+        + Command::Logs(service.name.clone())
+        + " the logs";
     about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)
 }

@@ -5,7 +5,8 @@ use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ChangeTicket, Interference, may_touch, touched_services};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
-use crate::text::hint::{Control, Hint};
+use crate::text::command::Command;
+use crate::text::hint::Hint;
 
 pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -47,5 +48,5 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 }
 
 fn wait_or_end(ticket: &ChangeTicket) -> Hint {
-    "wait for it to finish, or end it first with " + Control::History.or(format!("pinnace resume {}", ticket.name()))
+    "wait for it to finish, or end it first with " + Command::Resume(ticket.name(), Vec::new())
 }

@@ -12,6 +12,8 @@ use crate::image::registry::{Fact, FactSource, LookupError};
 use crate::pinning::read_typed;
 use crate::reference::Platform;
 use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::name_list::first_names;
 use crate::text::sanitize::clean;
 use crate::text::{grouped, join_names};
@@ -149,9 +151,10 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
             "{text} is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
             list(&strays)
         );
-        let add = stray_architectures.iter().map(|own| format!("--constraint-add node.platform.arch!={own}"));
-        let add = add.collect::<Vec<_>>().join(" ");
-        let hint = |name: &str| format!("keep its tasks away from them first: `docker service update {add} {name}`");
+        let add: Vec<Flag> =
+            stray_architectures.iter().map(|own| Flag::ConstraintAdd(format!("node.platform.arch!={own}"))).collect();
+        let hint =
+            |name: &str| format!("keep its tasks away from them first: {}", Command::Set(name.to_owned(), add.clone()));
         found.push(case.all(Severity::Warning, Code::PlatformMissing, message).service_hint(hint));
     }
     if !infos.is_empty() {

@@ -10,7 +10,8 @@ use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, ServiceMode, Task,
     TaskPair, UpdateState, admits, is_postgres, listed, shared_database,
 };
-use crate::text::{Control, Hint, clean};
+use crate::text::command::Command;
+use crate::text::{Hint, clean};
 use crate::time::Time;
 use crate::timeline::Timeline;
 use crate::world::World;
@@ -32,7 +33,7 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     if Timeline::of_tasks(service, tasks).is_paused_by_its_end() || (stops_nothing && service.is_rollout_paused()) {
         return None;
     }
-    let name = clean(&service.name);
+    let name = &service.name;
     let is_fewer = matches!(service.mode, ServiceMode::Replicated(from) if to < from);
     let (what, hint) = match service.update.as_ref()?.state {
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
@@ -45,12 +46,12 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
                 Severity::Warning,
                 Code::RolloutActive,
                 message,
-                "to keep the image that runs, use " + Hint::rollback(&name) + " instead",
+                "to keep the image that runs, use " + Command::rollback(name) + " instead",
             ));
         }
         UpdateState::Updating => (
             "its rollout is running, and a new replica count would restart it",
-            "wait until it ends, or end it with " + Hint::rollback(&name) + "; then scale",
+            "wait until it ends, or end it with " + Command::rollback(name) + "; then scale",
         ),
         UpdateState::RollbackStarted => (
             "the engine is rolling it back, and a new replica count would interfere",
@@ -58,7 +59,7 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
         ),
         UpdateState::Paused | UpdateState::RollbackPaused => (
             "its rollout is paused, and a new replica count would resume it",
-            "end it first with " + Hint::rollback(&name) + "; then scale",
+            "end it first with " + Command::rollback(name) + "; then scale",
         ),
         _ => return None,
     };
@@ -124,10 +125,10 @@ fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Fi
     }
     match group.kind {
         GroupKind::Stack if service.label(STACK_IMAGE).is_some() => {
-            found.push(info("the next `docker stack deploy` restores the stack file's replica count").hint(
-                Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))
-                    + Hint::default().in_console(Hint::from(": ") + Control::CopyFix + " copies the lines"),
-            ));
+            found.push(
+                info("the next `docker stack deploy` restores the stack file's replica count")
+                    .hint(Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))),
+            );
         }
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
             info("the pgEdge control plane sets its own number the next time it updates this service")

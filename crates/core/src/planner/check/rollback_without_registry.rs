@@ -9,7 +9,7 @@ use crate::image::registry::lookup_diagnosis::failure;
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
-use crate::text::hint::Control;
+use crate::text::command::Flag;
 use crate::world::World;
 
 /// Judges a failed look-up for a service that rolls back to the image.
@@ -45,7 +45,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
         return said;
     }
     let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
-    let hint = Control::AcceptUnverified.press_or_add("--unverified") + " to continue without the registry";
+    let hint = "use " + Flag::Unverified + " to continue without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 

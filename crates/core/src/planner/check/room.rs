@@ -7,7 +7,9 @@ use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits, listed,
 };
-use crate::text::{Control, Hint, quoted};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::{Hint, quoted};
 use crate::world::World;
 
 /// The way in which an update replaces the tasks of a service.
@@ -61,7 +63,7 @@ pub(super) fn check(
                 "leave start-first off: the old task then makes room for the new one".into()
             }
             ReplacementOrder::StartFirstOptional => {
-                Control::StopFirst.or("--stop-first") + " makes this plan stop the old task first, which makes room"
+                Flag::StopFirst + " makes this plan stop the old task first, which makes room"
             }
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
@@ -86,24 +88,23 @@ pub(super) fn check(
 
 /// Returns the remedy for the first refusal that is not only an unavailable node. `refusals` are those of all nodes that the
 /// service may run on.
-pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> &'static str {
+pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> Hint {
     let is_inactive = refusals.iter().any(|(node, _)| node.availability != Availability::Active);
     // An unavailable node is the cause only if no other node refuses.
     let first = refusals.iter().map(|(_, refusal)| refusal).find(|refusal| **refusal != Refusal::Unavailable);
-    match first {
-        Some(Refusal::Resources(_)) => {
-            "free resources on a node, or lower what the service reserves (`--reserve-memory`, `--reserve-cpu`)"
-        }
+    let advice = match first {
+        Some(Refusal::Resources(_)) => "free resources on a node, or lower what the service reserves",
         Some(Refusal::HostModePort(_)) => "free the port on a node, or publish another one",
         Some(Refusal::MaxPerNode(_)) if is_inactive => {
-            "make another node available, or raise `--replicas-max-per-node`"
+            "make another node available, or raise the service's maximum of tasks per node"
         }
-        Some(Refusal::MaxPerNode(_)) => "add a node, or raise `--replicas-max-per-node`",
+        Some(Refusal::MaxPerNode(_)) => "add a node, or raise the service's maximum of tasks per node",
         Some(Refusal::Plugin(_)) => "install the plugin on a node first",
-        _ if is_inactive => "make a node available first: `docker node update --availability active NODE`",
+        _ if is_inactive => return format!("make a node available first: {}", Command::activate_a_node()).into(),
         _ if refusals.is_empty() => "add a node that its constraints and platforms allow, or change them",
         _ => "start the nodes that do not respond, or add another one",
-    }
+    };
+    advice.into()
 }
 
 #[cfg(test)]

@@ -10,7 +10,9 @@ use crate::pins::PinDoc;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::{ImageRef, apart};
 use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
-use crate::text::{Control, grouped};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::grouped;
 use crate::world::World;
 
 /// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.
@@ -169,9 +171,9 @@ fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World
     let (due, has) = apart(&drift.due, &drift.has);
     let message = format!("pinned to {due}, runs {has}: {}", drift.describe());
     let hint = "plan the pin again with "
-        + Control::ToPin.or("pinnace apply GROUP --drift")
+        + Command::Apply(GroupKey::of(service).to_string(), vec![Flag::Drift])
         + ", or pin what runs with "
-        + Control::AcceptDrift.or("--drift=accept");
+        + Flag::AcceptDrift;
     Some(FindingWithoutSubject::new(Severity::Info, Code::Drifted, message, hint))
 }
 

@@ -14,7 +14,7 @@ pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithout
         Some(Fact::Known { value: Err(why), .. }) => {
             (why.clone(), "sign this digest with `cosign sign`, or correct `[[trust]]` in the configuration".to_owned())
         }
-        Some(Fact::Failed { why, .. }) => (why.sentence(&image.host, "signatures"), why.hint(&image.host)),
+        Some(Fact::Failed { why, .. }) => (why.sentence(&image.host, "signatures"), why.hint(&image.host).into()),
         _ => return None,
     };
     let message = format!("image \"{}\" has no trusted signature: {why}", image.text);

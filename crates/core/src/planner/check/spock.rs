@@ -11,7 +11,9 @@ use crate::reference::product::Product;
 use crate::reference::tag::Version;
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::{Service, is_postgres};
-use crate::text::{Control, Hint, quoted};
+use crate::text::Hint;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 
 /// The first minor of each major that has `output_plugin_libraries`. Later majors all have it.
 const FIRST_MINORS: [(u64, u64); 4] = [(15, 19), (16, 15), (17, 11), (18, 5)];
@@ -50,10 +52,10 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service:
     } else if managed.is_some_and(|managed| !managed.allows_spock_plugin()) {
         "update the control plane to 0.10.1 or later first, and make this change through it".into()
     } else if input.kind == PlanKind::Pin {
-        Control::Via.or("--via control-plane") + " lets the control plane change the setting with the version"
+        Flag::ViaControlPlane + " lets the control plane change the setting with the version"
     } else {
-        let (group, image) = (quoted(&input.group.name), quoted(target.without_digest()));
-        format!("`pinnace apply {group} --pin {image} --via control-plane` changes the setting with the version").into()
+        let flags = vec![Flag::Pin(target.without_digest().to_owned()), Flag::ViaControlPlane];
+        Command::Apply(input.group.name.clone(), flags) + " changes the setting with the version"
     };
     Some(about(service, Severity::Warning, Code::SpockSetting, message).hint(hint))
 }

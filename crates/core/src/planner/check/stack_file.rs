@@ -15,7 +15,8 @@ use crate::plan::Scope;
 use crate::planner::check::signatures;
 use crate::reference::{ImageRef, apart, digest_of, image_at, is_equivalent, is_named, without_digest};
 use crate::swarm::GroupKey;
-use crate::text::sanitize::quoted;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::world::World;
 
 /// The image that a stack file gives a service.
@@ -68,7 +69,7 @@ pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
 pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
     let lasting = export::lasting_images((group, &Scope::Group), in_force, world, facts);
     let lasting: BTreeMap<_, _> = lasting.iter().map(|(service, image)| (&service.id, image)).collect();
-    let (mut found, stack) = (Vec::new(), quoted(&group.name));
+    let mut found = Vec::new();
     for FileImage { service: name, image, place } in images {
         let about =
             |severity, code, message: String| Finding::new(severity, code, name.clone(), message).on([name.clone()]);
@@ -84,7 +85,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             Some((ours, theirs)) => *ours == theirs,
             None => is_equivalent(image.without_digest(), without_digest(other)),
         };
-        let write = format!("`pinnace pins {stack} --write FILE` writes");
+        let write = format!("{} writes", Command::WriteStackFile(group.name.clone()));
         let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
         let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
         // A pin of the file's own tag holds back no build of it.
@@ -117,7 +118,8 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         {
             let finding = about(Severity::Error, Code::UndoesPin, format!("{has}, and the pin is {}", image_at(pin)));
             found.push(finding.hint(format!(
-                "{write} the pin; `pinnace apply {name} --unpin . --ack` clears it, and restarts nothing"
+                "{write} the pin; {} clears it, and restarts nothing",
+                Command::Apply(name.clone(), vec![Flag::Unpin])
             )));
         }
     }

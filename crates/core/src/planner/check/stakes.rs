@@ -10,6 +10,8 @@ use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
 use crate::swarm::{Database, Service, ServiceMode, is_postgres};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 use crate::world::World;
 use crate::world::exposure::{Ballot, Exposure, Move, Voters};
@@ -50,7 +52,7 @@ fn named(hosts: &BTreeSet<&str>) -> String {
 fn data_ends(service: &Service) -> Finding {
     let message = "it seems to be a database without a mount for its data: the data ends with its task";
     about(service, Severity::Warning, Code::DataEnds, message).service_hint(|name| {
-        let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {name}`");
+        let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {}`", quoted(name));
         format!("save the data first, and give it a volume; if the data is disposable: {label}")
     })
 }
@@ -86,9 +88,10 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
     let shared = "or label shared storage `pinnace.data=shared`";
     Some(match (hosts.first(), &service.mode) {
         (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {
-            let rule = quoted(&format!("node.hostname=={host}"));
-            finding
-                .service_hint(|name| format!("keep it there: `pinnace set {name} --constraint-add {rule}`; {shared}"))
+            let rule = Flag::ConstraintAdd(format!("node.hostname=={host}"));
+            finding.service_hint(|name| {
+                format!("keep it there: {}; {shared}", Command::Set(name.to_owned(), vec![rule.clone()]))
+            })
         }
         _ => finding.hint(format!("keep it on its node with a constraint, {shared}")),
     })

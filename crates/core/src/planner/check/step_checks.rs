@@ -13,6 +13,7 @@ use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, UpdateOrderO
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
+use crate::text::command::Command;
 use crate::text::{Hint, quoted};
 use crate::timeline::{JobState, Workload};
 
@@ -126,7 +127,7 @@ fn circumstances(
         found.retain(|finding| !finding.is(Code::WillRunAgain));
         let message = "the job is running: the change stops it halfway, and runs it again";
         let finding = about(service, Severity::Warning, Code::WillRunAgain, message);
-        found.push(finding.service_hint(|name| format!("let it end first: `pinnace wait {name}`")));
+        found.push(finding.service_hint(|name| "let it end first: " + Command::Wait(name.to_owned(), Vec::new())));
     }
     if restarts {
         found.extend(database_order::check(service, starts_first, input.world));
@@ -146,7 +147,7 @@ fn circumstances(
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
         let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
         let finding = input.finding(Severity::Info, Code::WillBeOverwritten, message);
-        found.push(finding.hint(Hint::permanent_fix(&quoted(&input.group.name)) + " what to change there"));
+        found.push(finding.hint(Hint::permanent_fix(&input.group.name) + " what to change there"));
     }
     found
 }

@@ -11,7 +11,7 @@ use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
 use crate::swarm::{Service, Task};
-use crate::text::hint::Control;
+use crate::text::command::Flag;
 use crate::time::Time;
 
 /// Offers the operator's credentials for each step that would leave refused ones in its service.
@@ -60,8 +60,8 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
     let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
     let finding = about(service, severity, Code::StoredLogin, message);
     let flag =
-        if input.deploys_file() && !input.restores_release() { "--with-registry-auth" } else { "--send-credentials" };
-    Some(finding.hint(Control::Credentials.press_or_add(flag) + ", so that yours replace them"))
+        if input.deploys_file() && !input.restores_release() { Flag::RegistryAuth } else { Flag::SendCredentials };
+    Some(finding.hint("use " + flag + ", so that yours replace them"))
 }
 
 /// Returns the newest change whose credentials stayed in a service, and when it began.

@@ -7,7 +7,8 @@ use crate::planner::order::precautions::has_health_check;
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{GroupKind, MemberRole, ROLE, Service};
-use crate::text::{Control, join_names};
+use crate::text::command::Flag;
+use crate::text::join_names;
 use crate::world::exposure::Exposure;
 
 /// Adds a finding if the plan restarts several members of a database.
@@ -26,7 +27,7 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         {
             let finding = input.finding(Severity::Info, Code::RolesUnknown, "the primary instance is not known");
             let label = format!("set the service label `{ROLE}` to `primary` or `replica`");
-            let hint = "move the primary to the end (" + Control::MoveUnitDown.or("--order") + format!("), or {label}");
+            let hint = "move the primary to the end (" + Flag::Order + format!("), or {label}");
             draft.findings.push(finding.hint(hint));
         }
     }
@@ -52,8 +53,8 @@ fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Optio
     };
     let message = format!("they seem to be members of one database: {unknown}{health}");
     let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
-    let hint = format!(
-        "pause after each (`--step`; the console does) until it has caught up, or let `{READY_LABEL}` check that{label}"
-    );
+    let hint = "pause after each ("
+        + Flag::Step
+        + format!(") until it has caught up, or let `{READY_LABEL}` check that{label}");
     Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
 }

@@ -4,8 +4,9 @@ use crate::finding::{Code, Finding, Guess, Severity};
 use crate::plan::{ProposedService, ServiceFate};
 use crate::planner::Inputs;
 use crate::swarm::{Database, GroupKind};
-use crate::text::hint::Control;
-use crate::text::{Hint, quoted};
+use crate::text::Hint;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
@@ -33,8 +34,7 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
             Some(code) if input.allows(code) => "you allowed this; it is recorded in the change's reason",
             Some(code) => {
                 error.guess = Some(Guess::Blocks);
-                error.hint =
-                    error.hint.clone() + "; if you know better: " + Control::Override.or(format!("--allow {code}"));
+                error.hint = error.hint.clone() + "; if you know better: " + Flag::Allow(code.to_string());
                 continue;
             }
             None if error.is(Code::SimilarStack) && input.allows(Code::SimilarStack) => "you allowed this",
@@ -48,9 +48,10 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
 fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     const OF_POLICIES: [Code; 2] = [Code::DatabaseStartFirst, Code::DangerousPolicy];
     for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
-        let name = finding.services.first().map(|name| quoted(name)).unwrap_or_default();
-        finding.hint =
-            "the release has this policy; " + Hint::revisions(&name) + " lists revisions to restore without it";
+        let name = finding.services.first().cloned().unwrap_or_default();
+        finding.hint = "the release has this policy; "
+            + Command::Revisions(name.clone())
+            + " lists revisions to restore without it";
         finding.shared_hint = None;
     }
     let has_difference = |proposed: &ProposedService| proposed.fate != ServiceFate::Unchanged;
@@ -61,7 +62,7 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
         findings.push(
             input
                 .finding(Severity::Info, Code::WillBeOverwritten, "the next `docker stack deploy` undoes this")
-                .hint(Hint::permanent_fix(&quoted(&input.group.name)) + " what to change in the stack file"),
+                .hint(Hint::permanent_fix(&input.group.name) + " what to change in the stack file"),
         );
     }
 }

@@ -15,10 +15,12 @@ use crate::reference::{ImageRef, digest_of, without_digest};
 use crate::swarm::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
 use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
-use crate::text::{Control, Hint, Problem};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::{Hint, Problem};
 
 fn direct() -> Hint {
-    Control::Via.or("--via direct") + " updates the services themselves"
+    Flag::ViaDirect + " updates the services themselves"
 }
 
 /// A db node, or a supporting service by its id. Db nodes come first.
@@ -74,7 +76,9 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         Goal::Permanent { .. } => Some(&none),
         Goal::Pins { set, .. } if is_chosen => Some(set),
         _ if input.options.via == Some(Via::ControlPlane) => {
-            let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it permanent";
+            let hint = "leave out `--via`; afterwards "
+                + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane])
+                + " makes it permanent";
             return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
         }
         _ if input.options.spec_file.is_some() => {

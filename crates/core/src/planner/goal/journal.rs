@@ -5,6 +5,7 @@ use crate::image::registry::FactQuery;
 use crate::plan::{EndedHold, PlanKind, Scope};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{GroupKey, Service};
+use crate::text::command::Command;
 use crate::text::sanitize::clean;
 use crate::world::World;
 
@@ -30,7 +31,7 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
         Some(record) => format!("cannot be read (config {}: {})", clean(&record.config), clean(&record.why)),
         None => "does not exist".to_owned(),
     };
-    let repair = "the plan starts without pins; `pinnace journal repair`";
+    let repair = format!("the plan starts without pins; {}", Command::ShowJournalRepair);
     let hint = match unreadable {
         Some(record) if record.is_newer => {
             "update this pinnace: it does not touch the entries of a newer one".to_owned()

@@ -14,7 +14,11 @@ impl Goal {
             Self::Pins { .. } | Self::Back { .. } | Self::Redeploy { .. } | Self::Drift { .. } => {
                 kind != PlanKind::Scale && step.image().is_some() && step.via().is_none()
             }
-            Self::Permanent { .. } | Self::Deploy { .. } | Self::Nodes { .. } | Self::Labels { .. } => false,
+            Self::Finish { .. }
+            | Self::Permanent { .. }
+            | Self::Deploy { .. }
+            | Self::Nodes { .. }
+            | Self::Labels { .. } => false,
         }
     }
 }

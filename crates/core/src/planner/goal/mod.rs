@@ -3,6 +3,7 @@
 mod control_plane;
 pub(super) mod deploy;
 mod drift;
+mod finish;
 pub(crate) mod image;
 mod journal;
 pub(super) mod left_out;
@@ -47,6 +48,7 @@ fn add_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         },
         Goal::Pins { text, set, .. } => pins::edit_pins(input, draft, text, set),
         Goal::Redeploy { scope, by, .. } => redeploy::redeploy(input, draft, scope, *by),
+        Goal::Finish { service, .. } => finish::finish(input, draft, service),
         Goal::Drift { scope, how, .. } => drift::resolve_drift(input, draft, scope, *how),
         Goal::Nodes { nodes, action, .. } => node::nodes(input, draft, nodes, *action),
         Goal::Labels { node, labels, .. } => node::labels::label_node(input, draft, node, labels),

@@ -14,6 +14,7 @@ use crate::planner::goal::pins::following_pin;
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::ImageRef;
 use crate::swarm::{Service, ServiceMode, with_image};
+use crate::text::command::Command;
 use crate::{image, pins};
 
 pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, by: RedeployImage) {
@@ -24,7 +25,7 @@ pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
     }
     pin_along(input, draft);
     if draft.steps.is_empty() {
-        let hint = "run `pinnace status` to list the services";
+        let hint = Command::Status(None) + " lists the services";
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, "no such service").hint(hint));
     }
 }

@@ -4,7 +4,8 @@ use crate::finding::{Code, Severity};
 use crate::plan::{Goal, Note, PlanKind, Scope, Step};
 use crate::planner::check::other_causes::keep_copies;
 use crate::planner::{Draft, Inputs};
-use crate::text::{clean, quoted};
+use crate::text::clean;
+use crate::text::command::Command;
 
 /// A way back may lead to a release. Any other plan of a group in trouble has to say whether one is left.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -18,7 +19,7 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let releases = input.world.releases(input.group);
     let failure = releases.failure.iter().map(|why| format!("the releases cannot be read: {why}"));
     for message in failure.chain(releases.skipped.iter().take(3).map(ToString::to_string)) {
-        let hint = format!("`pinnace releases {}` lists all of them", quoted(&input.group.to_string()));
+        let hint = Command::Releases(Some(input.group.to_string())) + " lists all of them";
         draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
     }
 }
@@ -35,8 +36,8 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
     let name = if let Scope::Service(name) = scope { name.clone() } else { input.group.to_string() };
     let hint = match input.world.releases(input.group).last_with(scope) {
-        Some(release) => format!("`pinnace rollback {} --release {}` brings it back", quoted(&name), release.number),
-        None => format!("deploy it again{}", keep_copies(input.world)),
+        Some(release) => Command::restore(&name, release.number) + " brings it back",
+        None => "deploy it again" + keep_copies(input.world),
     };
     draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));
     let message = clean(&format!("{name} was removed, so there is nothing to roll back"));

@@ -15,7 +15,8 @@ use crate::plan::{
 use crate::planner::check::replicas;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{ChangeId, NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
-use crate::text::{Control, clean};
+use crate::text::clean;
+use crate::text::command::Command;
 
 /// The new number of replicas of a service.
 struct NewNumber {
@@ -63,8 +64,7 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
                 "it has {} now, not the {after} that this change set: another tool or a later change set them",
                 counted_replicas(now)
             );
-            let hint = Control::SetReplicas.or(format!("pinnace scale {}={before}", clean(&service.name)))
-                + " sets the number anyway";
+            let hint = Command::Scale(service.name.clone(), before) + " sets the number anyway";
             let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
             draft.findings.push(found.about(&[service], world));
         }

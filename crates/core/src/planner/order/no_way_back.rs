@@ -7,6 +7,7 @@ use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
 use crate::swarm::Service;
+use crate::text::command::Command;
 use crate::text::{Hint, quoted};
 
 /// Marks the steps after which the older server refuses the data. Their warning leaves time for a backup.
@@ -45,7 +46,9 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 fn stop_dockers_rollback(input: &Inputs<'_>, service: &Service) -> Hint {
     let name = quoted(&service.name);
     if input.restores_release() {
-        "restore a revision without the policy of this release: " + Hint::revisions(&name) + " lists them"
+        "restore a revision without the policy of this release: "
+            + Command::Revisions(service.name.clone())
+            + " lists them"
     } else if input.deploys_file() {
         "write `failure_action: pause` under its `update_config`".into()
     } else {

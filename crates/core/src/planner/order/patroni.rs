@@ -13,6 +13,7 @@ use crate::swarm::databases::patroni::{
 use crate::swarm::databases::{DatabaseReport, Effort, Respondent, Situation};
 use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, member_of};
+use crate::text::command::Flag;
 use crate::text::join_names;
 
 /// A member that a step stops.
@@ -239,8 +240,9 @@ fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
 fn citus(subject: String) -> Finding {
     let message =
         "it seems to be a Citus cluster, which is not supported: members stop regardless of roles and replication";
-    let hint =
-        "take replicas first, switch over with `patronictl switchover --group N`, and pause after each (`--step`)";
+    let hint = "take replicas first, switch over with `patronictl switchover --group N`, and pause after each ("
+        + Flag::Step
+        + ")";
     Finding::new(Severity::Warning, Code::RolesUnknown, subject, message).hint(hint)
 }
 

@@ -1,5 +1,6 @@
 //! How a change ended, and what the operator can do next. Verbs and the console only lay it out.
 
+mod next;
 mod running;
 
 use std::collections::BTreeSet;
@@ -7,9 +8,15 @@ use std::collections::BTreeSet;
 use crate::change::{ChangeState, Progress, StepProgress};
 use crate::plan::{NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
 use crate::swarm::Naming;
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::hint::Hint;
+use crate::text::quoted;
 use crate::text::{clean, join_names};
+use crate::timeline::Surplus;
+use crate::timeline::limits::RECENT;
 
-pub use running::running;
+pub use running::{running, running_services};
 
 /// The most services that a sentence names.
 const NAMED: usize = 4;
@@ -31,35 +38,45 @@ pub enum Verdict {
     Unfinished,
 }
 
-/// What an operator can do next. A verb shows a command for it, and the console a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NextAction {
-    /// See why the step with this index failed.
-    SeeCause(usize),
-    /// Undo what the change did, and nothing else in its group.
-    RollBack,
-    /// Look for something that works for the service of the step with this index, which still has what failed.
-    ChooseRevision(usize),
-    /// Redeploy again, so that all tasks are new.
-    RestartAll,
-    KeepWatching,
-    /// Stop the repeats of the job of the step with this index.
-    RemoveJob(usize),
-    /// Release or roll back the canary of the step with this index.
-    DecideCanary(usize),
-    /// Run the same deploy, which finishes this one.
-    DeployAgain,
-    /// Go forward, because the way back has failed.
-    DeployFix,
-    Resume,
-}
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     pub verdict: Verdict,
     /// What happened, as a clause.
     pub headline: String,
-    pub next: Vec<NextAction>,
+    pub next: Vec<Hint>,
+}
+
+/// The outcomes that a change of pinnace and a deploy by another tool have in common. `noun` says what has ended.
+impl Outcome {
+    fn new(verdict: Verdict, headline: String, next: Option<Hint>) -> Self {
+        Self { verdict, headline, next: Vec::from_iter(next) }
+    }
+
+    pub fn done() -> Self {
+        Self::new(Verdict::Done, "done".to_owned(), None)
+    }
+
+    pub fn too_early(target: &str) -> Self {
+        let watch = Command::Wait(target.to_owned(), vec![Flag::Settle(RECENT.as_secs())]) + " keeps watching";
+        Self::new(Verdict::TooEarly, "too early to tell whether that helped".to_owned(), Some(watch))
+    }
+
+    /// `job` is its whole name, and `shown` the one for the headline.
+    pub fn repeats(noun: &str, job: &str, shown: &str) -> Self {
+        let remove =
+            Command::Line(format!("docker service rm {}", quoted(job))) + format!(" stops that; {}", Surplus::REMEDY);
+        let headline = format!("the {noun} is applied, but Docker keeps repeating the job {shown}");
+        Self::new(Verdict::NeedsAttention, headline, Some(remove))
+    }
+
+    pub fn erring(noun: &str, service: &str) -> Self {
+        Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} logs errors since then"), None)
+    }
+
+    pub fn failed(noun: &str, is_rolled_back: bool) -> Self {
+        let back = if is_rolled_back { " and was rolled back" } else { "" };
+        Self::new(Verdict::Failed, format!("the {noun} failed{back}"), None)
+    }
 }
 
 /// A change that has stopped.
@@ -76,7 +93,13 @@ pub struct EndedChange<'a> {
 impl EndedChange<'_> {
     pub fn outcome(&self, naming: Naming) -> Outcome {
         let verdict = self.verdict();
-        Outcome { verdict, headline: self.headline(verdict, naming), next: self.next(verdict) }
+        match verdict {
+            Verdict::TooEarly => Outcome::too_early(&self.plan.group.to_string()),
+            Verdict::NeedsAttention if let Some(job) = self.repeated_job().map(|at| &self.plan.steps[at]) => {
+                Outcome::repeats(noun(self.plan), &job.name, &job.named(naming))
+            }
+            _ => Outcome { verdict, headline: self.headline(verdict, naming), next: self.next(verdict) },
+        }
     }
 
     fn verdict(&self) -> Verdict {
@@ -135,16 +158,9 @@ impl EndedChange<'_> {
             self.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused);
         let has_failed = self.progress.steps.iter().any(|step| step.failure.is_some());
         match verdict {
-            Verdict::Done => "done".to_owned(),
-            Verdict::TooEarly => "too early to tell whether that helped".to_owned(),
-            Verdict::NeedsAttention if let Some(at) = self.repeated_job() => {
-                format!(
-                    "the {noun} is applied, but Docker keeps repeating the job {}",
-                    self.plan.steps[at].named(naming)
-                )
-            }
+            Verdict::Done | Verdict::TooEarly => Outcome::done().headline,
             Verdict::NeedsAttention if let Some(at) = self.erring() => {
-                format!("the {noun} is applied, but {} logs errors since then", self.plan.steps[at].named(naming))
+                Outcome::erring(noun, &self.plan.steps[at].named(naming)).headline
             }
             Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
@@ -153,9 +169,8 @@ impl EndedChange<'_> {
             _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
             Verdict::Undone if has_rolled_back => format!("the {noun} was rolled back"),
             Verdict::Undone => format!("the {noun} was called off"),
-            Verdict::Failed if has_rolled_back => format!("the {noun} failed and was rolled back"),
-            Verdict::Failed if self.plan.active().any(|(at, _)| self.progress.carries(at)) => {
-                format!("the {noun} failed")
+            Verdict::Failed if has_rolled_back || self.plan.active().any(|(at, _)| self.progress.carries(at)) => {
+                Outcome::failed(noun, has_rolled_back).headline
             }
             Verdict::Failed => format!("the {noun} failed, and no {} was changed", self.plan.noun()),
             Verdict::Partial if has_failed && self.plan.kind == PlanKind::Redeploy => format!("the {noun} failed"),
@@ -211,41 +226,6 @@ impl EndedChange<'_> {
         }
         if parts.is_empty() { "some services were removed".to_owned() } else { clean(&parts.join("; ")) }
     }
-
-    fn next(&self, verdict: Verdict) -> Vec<NextAction> {
-        let plan = self.plan;
-        match verdict {
-            Verdict::TooEarly => return vec![NextAction::KeepWatching],
-            Verdict::NeedsAttention if let Some(at) = self.repeated_job() => return vec![NextAction::RemoveJob(at)],
-            Verdict::Held => return Vec::from_iter(self.progress.held().map(NextAction::DecideCanary)),
-            Verdict::Unfinished if plan.deploys_file() && !plan.goes_back() && self.progress.lost.is_none() => {
-                return vec![NextAction::DeployAgain, NextAction::Resume];
-            }
-            Verdict::Unfinished => return vec![NextAction::Resume],
-            Verdict::Undone => return Vec::new(),
-            _ if self.is_replaced() => return Vec::new(),
-            Verdict::Partial if let Some(at) = self.failed_rollback() => {
-                return vec![NextAction::SeeCause(at), NextAction::DeployFix];
-            }
-            Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => {}
-        }
-
-        let mut next = Vec::new();
-        let failed =
-            self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
-        next.extend(failed.filter(|at| !plan.steps[*at].verifies()).map(NextAction::SeeCause));
-        // The way back from a rollback would bring what failed, and a restart has none.
-        let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
-        if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
-            next.push(NextAction::RollBack);
-        } else if let Some(failed) = failed {
-            let is_left = self.edits_left().any(|(at, step)| at == failed && step.image().is_some());
-            next.extend((is_left && !plan.is_irreversible()).then_some(NextAction::ChooseRevision(failed)));
-        } else if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
-            next.push(NextAction::RestartAll);
-        }
-        next
-    }
 }
 
 fn noun(plan: &Plan) -> &'static str {
@@ -253,6 +233,7 @@ fn noun(plan: &Plan) -> &'static str {
         _ if plan.goes_back() => "rollback",
         _ if plan.deploys_file() => "deploy",
         PlanKind::Pin => "update",
+        PlanKind::Redeploy if plan.steps.iter().any(Step::finishes_update) => "update",
         PlanKind::Redeploy => "redeploy",
         _ => "change",
     }

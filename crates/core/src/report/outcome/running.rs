@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use crate::change::Progress;
 use crate::plan::{ImageStep, Plan, PlanKind, Step, StepState};
 use crate::reference::{apart, digest_of, same, short_named, without_digest};
+use crate::swarm::ServiceId;
 use crate::swarm::{HealthState, Naming, Service};
+use crate::swarm::{IMAGE, REPLICAS};
 use crate::text::name_list::counted;
 use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
@@ -13,6 +15,8 @@ use crate::world::World;
 
 /// The most services that are named with one image.
 const NAMED: usize = 6;
+/// The most settings that are named for one service.
+const SETTINGS: usize = 3;
 
 /// Describes the services or nodes of a plan, and after a deploy any other service of its stack that was left out or is in trouble.
 /// The world needs the task histories of the plan's jobs.
@@ -60,11 +64,13 @@ fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
 
 fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> Vec<String> {
     let steps: BTreeMap<&String, (usize, &Step)> = plan.active().map(|(at, step)| (&step.name, (at, step))).collect();
-    let mut servers: BTreeMap<(bool, String), Vec<String>> = BTreeMap::new();
+    let mut servers = Servers::new();
     let mut jobs = Vec::new();
     for service in world.members(&plan.group) {
         let Some(health) = world.health(&service.id) else { continue };
-        let step = steps.get(&service.name).filter(|(_, step)| step.changes_service() || step.only_watches());
+        let step = steps
+            .get(&service.name)
+            .filter(|(_, step)| step.changes_service() || step.only_watches() || step.finishes_update());
         if let Some((at, _)) = step.filter(|(_, step)| step.is_job()) {
             let state = job_state(world, service, plan, progress, *at);
             jobs.extend(
@@ -80,7 +86,7 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
             let what = match before.map(|image| apart(service.image(), &image.from.image)) {
                 Some((new, old)) if new != old => format!("{new} as a canary, and {old} in the other tasks"),
                 _ => {
-                    let settings = step.map_or("", |(at, step)| settings(plan, step, progress.state(*at)));
+                    let settings = step.map(|(at, step)| settings(step, progress.state(*at))).unwrap_or_default();
                     let build = step.map(|(_, step)| build_of_same_tag(step, service)).unwrap_or_default();
                     let others = if health.state.is_trouble() { other_image(world, service) } else { String::new() };
                     format!("{}{build}{settings}{}{others}", short_named(service.image()), state(health, counts_tasks))
@@ -90,6 +96,28 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
         }
     }
 
+    let mut parts = describe_servers(servers);
+    jobs.sort();
+    parts.extend(jobs);
+    parts
+}
+
+/// Describes services that another tool has deployed.
+pub fn running_services(world: &World, services: &[ServiceId], naming: Naming) -> Option<String> {
+    let mut servers = Servers::new();
+    for service in services.iter().filter_map(|id| world.services.get(id)) {
+        let Some(health) = world.health(&service.id) else { continue };
+        let others = if health.state.is_trouble() { other_image(world, service) } else { String::new() };
+        let what = format!("{}{}{others}", short_named(service.image()), state(health, false));
+        servers.entry((health.state != HealthState::Ok, what)).or_default().push(naming.of(service));
+    }
+    (!servers.is_empty()).then(|| clean(&describe_servers(servers).join("; ")))
+}
+
+/// The names of services, by whether they fail to run, and by what they have.
+type Servers = BTreeMap<(bool, String), Vec<String>>;
+
+fn describe_servers(servers: Servers) -> Vec<String> {
     let mut parts = Vec::new();
     for ((is_not_running, what), mut names) in servers {
         names.sort();
@@ -101,8 +129,6 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
         };
         parts.push(format!("{} {verb} {what}", join_names(&names, NAMED)));
     }
-    jobs.sort();
-    parts.extend(jobs);
     parts
 }
 
@@ -124,14 +150,25 @@ fn build_of_same_tag(step: &Step, service: &Service) -> String {
     digest.map(|digest| format!("@{}", digest.short())).unwrap_or_default()
 }
 
-/// Says which settings a service has after a hotfix, since its image does not tell.
-fn settings(plan: &Plan, step: &Step, state: StepState) -> &'static str {
-    let keeps_image = step.image().is_some_and(|image| image.from.image == image.to.image);
+/// Names the settings that a step has changed, since the image does not tell.
+fn settings(step: &Step, state: StepState) -> String {
+    let Some(image) = step.image() else { return String::new() };
+    let edited =
+        step.rewrite().into_iter().flat_map(|rewrite| &rewrite.changes).map(|change| (&change.key, &change.word));
+    let restored = step.parts().iter().filter(|part| part.is_taken).map(|part| (&part.key, &part.word));
+    let mut names: Vec<&String> = Vec::new();
+    for (key, word) in edited.chain(restored).filter(|(key, _)| key.path != IMAGE && key.path != REPLICAS) {
+        let name = if word == "environment" { &key.name } else { word };
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
     match state {
-        _ if plan.deploys_file() || plan.goes_back() || step.rewrite().is_none() || !keeps_image => "",
-        StepState::Done => " with the new settings",
-        StepState::RolledBack => " with its earlier settings",
-        _ => "",
+        _ if names.is_empty() => String::new(),
+        StepState::Done if step.rewrite().is_some() => format!(" with new settings ({})", join_names(&names, SETTINGS)),
+        StepState::Done => format!(" with earlier settings ({})", join_names(&names, SETTINGS)),
+        StepState::RolledBack if image.keeps_image() => " with its earlier settings".to_owned(),
+        _ => String::new(),
     }
 }
 

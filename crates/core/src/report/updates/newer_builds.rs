@@ -9,6 +9,7 @@ use crate::plan::Rebuilt;
 use crate::reference::commit::{DIGITS, shortened};
 use crate::reference::{ImageRef, short_named};
 use crate::swarm::Service;
+use crate::text::command::Command;
 use crate::world::World;
 
 /// A service with what decides whether an image is offered to it.
@@ -25,7 +26,7 @@ impl Outdated {
     pub(super) fn note_later_commit(&mut self, subject: Subject<'_>, commits: &CommitTags, reach: DateReach) {
         let Subject { image, facts, .. } = subject;
         if reach == DateReach::None {
-            self.notes.push("an update takes no other commit; `pinnace outdated` lists later ones".to_owned());
+            self.notes.push(format!("an update takes no other commit; {} lists later ones", Command::Outdated));
             return;
         }
         if !self.is_pending {

@@ -95,6 +95,7 @@ impl Docker {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
             ObjectStep::CreateService { .. } => self.service_named(name).await?.is_some(),
             ObjectStep::RemoveService { service, .. } => if_found(self.get_for_update(service).await)?.is_none(),
+            ObjectStep::Finish { service } => !self.get_for_update(service).await?.service.is_rollout_paused(),
             ObjectStep::Relabel { .. } | ObjectStep::Login { .. } | ObjectStep::Watch { .. } | ObjectStep::Verify => {
                 false
             }
@@ -142,6 +143,11 @@ impl Docker {
                 let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
                 let body = self.without_next_run(&now).await?;
                 self.post_body(&what("sending the login to"), &now, body, &login, "").await.map(drop)
+            }
+            ObjectStep::Finish { service } => {
+                let now = self.get_for_update(service).await?;
+                let what = what("continuing the update of");
+                self.post_body(&what, &now, now.raw.clone(), &UpdateCredentials::Stored, "").await.map(drop)
             }
             ObjectStep::RemoveService { service, .. } => {
                 let path = format!("/services/{}", encoded(service));

@@ -1,4 +1,4 @@
-//! The bytes of a release: compressed, and encrypted for one place. docs/reference/journal-format.md has the layout.
+//! The bytes of a release: compressed, and encrypted for one place. docs/development/journal-format.md has the layout.
 
 use std::io::Read as _;
 

@@ -10,9 +10,11 @@ use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{DelegatedStep, Direction, SpecImage, Step, StepState};
 use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
-use pinnace_core::text::hint::{Control, Hint};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::text::sanitize::clean;
 
 use super::{Begun, Driver, service, spec_edit};
 use crate::databases::{ControlPlane, NotAccepted};
@@ -21,6 +23,7 @@ use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Posted, converge};
+use pinnace_core::text::masked_lines;
 
 /// The interval between two reads of a task's log.
 const LOOK: Duration = Duration::from_secs(1);
@@ -167,11 +170,11 @@ async fn follow(
             Ok(log) => {
                 heard = clock.boottime();
                 run.trouble("");
-                for entry in log["entries"].as_array().into_iter().flatten() {
-                    run.emit(ChangeEventKind::Logged {
-                        unit,
-                        text: clean(entry["message"].as_str().unwrap_or_default()),
-                    });
+                let entries = log["entries"].as_array().into_iter().flatten();
+                let messages: Vec<String> =
+                    entries.map(|entry| entry["message"].as_str().unwrap_or_default().to_owned()).collect();
+                for message in masked_lines(&messages, &[], &[]) {
+                    run.emit(ChangeEventKind::Logged { unit, text: clean(&message) });
                 }
                 after = log["last_entry_id"].as_str().map(str::to_owned).or(after);
                 match log["task_status"].as_str() {
@@ -196,8 +199,7 @@ async fn follow(
 }
 
 fn spec_stays(database: &str) -> Hint {
-    let group = quoted(&format!("database/{database}"));
-    let apply = Control::MakePermanent.or(format!("pinnace apply {group} --via control-plane"));
+    let apply = Command::Apply(format!("database/{database}"), vec![Flag::ViaControlPlane]);
     "the control plane's spec keeps the new image: " + apply + " makes what runs last"
 }
 
@@ -216,7 +218,13 @@ async fn verify(
             let is_pinned = request.after.pin(&now).is_some_and(|pin| !now.image().starts_with(pin));
             if is_pinned || (now.image() == image.from.image && request.after.pin(&now).is_none()) {
                 let why = format!("the control plane's task completed, and the service has {}", clean(now.image()));
-                run.fail(at, Problem::new(why, "read its spec (`pinnace pins`), and the log of that task"));
+                run.fail(
+                    at,
+                    Problem::new(
+                        why,
+                        "read its spec (" + Command::Pins(now.name.clone()) + "), and the log of that task",
+                    ),
+                );
                 run.mark(at, StepState::Failed, None).await?;
                 continue;
             }

@@ -16,7 +16,8 @@ use pinnace_core::rollout::{
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::READY_LABEL;
 use pinnace_core::swarm::{PLACEMENT, Service, ServiceMode, SpecCopy, TaskState, candidates, nodes_by_id};
-use pinnace_core::text::hint::Hint;
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
@@ -252,7 +253,8 @@ async fn find_copy(
     copy: &SpecCopy,
     image: &str,
 ) -> Result<SourceSpec, Problem> {
-    let hint = "deploy that revision again, or correct a variable with " + Hint::set_variable();
+    let hint = "deploy that revision again, or correct a variable with "
+        + Command::Set(now.service.name.clone(), vec![Flag::EnvAdd]);
     let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
     patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }

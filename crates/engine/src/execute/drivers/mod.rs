@@ -113,7 +113,7 @@ impl ChangeRun {
                     "release {number} no longer gives the planned spec of {name}: end this change, and plan again"
                 ),
                 None => {
-                    format!("the journal has no values for {name}: run the same `pinnace {verb}` again to continue")
+                    format!("the journal has no values for {name}: run the same {verb} command again to continue")
                 }
             };
             self.halt(OpenQuestion::new(Question::Stopped, None, &text), OperatorCommand::Stop);

@@ -6,8 +6,8 @@ use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{ObjectStep, StepState};
 use pinnace_core::rollout::{assess_image, assess_recovery, assess_unchanged};
 use pinnace_core::swarm::{HealthCheck, Service};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::quoted;
 use pinnace_core::timeline::limits::USUAL_START;
 
 use super::service::{self, Aim, Reading, ServiceMemory};
@@ -51,7 +51,8 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
     for attempt in 0..TRIES {
         let is_announced = run.state_of(turn.at) == StepState::Updating;
         if run.insist(|| docker.shows(name, step)).await? {
-            let is_foreign = !is_announced && !matches!(step, ObjectStep::RemoveService { .. });
+            let is_foreign =
+                !is_announced && !matches!(step, ObjectStep::RemoveService { .. } | ObjectStep::Finish { .. });
             let hint = "rename it in the file; a network, secret or config can also be `external`";
             return Ok(is_foreign
                 .then(|| WatchEnd::Failed(Problem::new("it exists, and this deploy did not create it", hint))));
@@ -101,7 +102,7 @@ impl Observer for UneditedService {
             && now.is_rolled_back_by_engine()
             && (now.image() != image || now.template != *template)
         {
-            let hint = format!("`pinnace why {}` shows the cause", quoted(&step.name));
+            let hint = Hint::cause(&step.name);
             return Some(WatchEnd::Failed(Problem::new("the engine rolled it back", hint)));
         }
         let aim = Aim { image: now.image(), scaling: None, since: self.memory.since(now.job_started) };

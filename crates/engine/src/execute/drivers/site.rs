@@ -5,7 +5,6 @@ use pinnace_core::change::{ChangeEventKind, Wait};
 use pinnace_core::plan::{GateWait, StepState};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::text::problem::Problem;
-use pinnace_core::text::sanitize::quoted;
 
 use super::{Begun, Driver};
 use crate::deploy_errors::Confirmation;
@@ -26,7 +25,7 @@ impl Driver for SiteDriver {
         let plan = &run.record.plan;
         let servers = plan.active().filter(|(_, step)| step.rolls_out() && !step.is_job());
         let services = servers.filter_map(|(_, step)| Some(step.service()?.id.clone())).collect();
-        let check = SiteCheck::new(sites, quoted(&plan.group.name), services);
+        let check = SiteCheck::new(sites, plan.group.name.clone(), services);
         Ok(Some(Posted { watch: Watch::begin(run, turn), observer: Box::new(check) }))
     }
 }

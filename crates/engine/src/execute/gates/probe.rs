@@ -7,7 +7,7 @@ use pinnace_core::change::{HoldState, Wait};
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::{Convergence, ServiceObservation};
 use pinnace_core::swarm::{Probe, ProbeAnswer};
-use pinnace_core::text::hint::Hint;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::SLACK;
 
@@ -79,7 +79,7 @@ impl Gate for ProbeGate {
         };
         let doubt = match &wait {
             GateWait::Probe { is_undecided: false, .. } if is_late => {
-                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows the task's output";
+                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows the task's output";
                 return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
             }
             GateWait::Probe { is_undecided: false, .. } => {

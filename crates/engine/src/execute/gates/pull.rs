@@ -179,7 +179,10 @@ impl NodePull {
         let limit = run.options.stuck.saturating_mul(BY_ITSELF);
         match tasks.iter().find(|task| task.service == *job) {
             Some(Task { state: Rejected, error, .. }) => {
-                let problem = Problem::new(format!("{host} cannot pull the image: {error}"), for_failure(error));
+                let problem = Problem::new(
+                    format!("{host} cannot pull the image: {error}"),
+                    for_failure(error, &run.name_of(self.steps[0])),
+                );
                 if Reason::of(error) != Reason::Pull {
                     return Some(problem);
                 }

@@ -4,10 +4,10 @@
 
 pub(crate) mod view;
 
-use pinnace_core::diagnosis::Remedy;
 use pinnace_core::plan::{Hotfix, HotfixTargets};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::redacted::Redacted;
 use pinnace_core::text::sanitize::clean;
 
@@ -90,9 +90,9 @@ impl VariablesDialog {
         let world = &model.clusters[cluster].world;
         let service = world.services.get(id)?;
         let editor = match advised_edit(model, cluster, service) {
-            Some(Remedy::RaiseLimit(_)) => Some(Editor::of(Some(Row::Memory))),
-            Some(Remedy::RaiseCpuLimit(_)) => Some(Editor::of(Some(Row::Cpu))),
-            Some(Remedy::Constrain(_, rule)) => {
+            Some(Flag::LimitMemory) => Some(Editor::of(Some(Row::Memory))),
+            Some(Flag::LimitCpu) => Some(Editor::of(Some(Row::Cpu))),
+            Some(Flag::ConstraintAdd(rule)) => {
                 Some(Editor { row: Some(Row::NewConstraint), line: SecretInput(LineInput::new(&rule)) })
             }
             _ => None,

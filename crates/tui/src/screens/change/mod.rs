@@ -698,7 +698,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     if let Some(Problem { why, hint }) = &step.failure {
         lines.extend([
             format!("failed   {}", clean(why)),
-            format!("next     {}", hint::text(hint, &model.config.keymap, KeyContext::Change)),
+            format!("next     {}", hint::text(hint, model, KeyContext::Change)),
         ]);
     }
     let wait = step.wait.as_ref().map(ToString::to_string).unwrap_or_default();

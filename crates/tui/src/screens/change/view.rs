@@ -12,7 +12,6 @@ use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::instruction;
 use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::text::Line;
@@ -109,7 +108,7 @@ impl<'a> ChangeView<'a> {
                 let text = format!("pinnace sent no update; every {} is unchanged.", self.noun());
                 self.say(StyleRole::Text, &text, &mut lines);
                 if !hint.is_empty() {
-                    self.say(StyleRole::Hint, &instruction(hint), &mut lines);
+                    self.say(StyleRole::Hint, &hint::text(&hint.into(), self.model, KeyContext::Change), &mut lines);
                 }
             }
             Some(ChangeStage::Claiming) => {
@@ -225,7 +224,11 @@ impl<'a> ChangeView<'a> {
                 said(unit).and_then(|unit| unit.failure.clone())
             }
             Question::Stuck { unit } => {
-                said(unit).and_then(|step| step.wait.as_ref()).map(|wait| Problem::new(wait.to_string(), wait.hint()))
+                let service =
+                    self.seen.plan.and_then(|plan| plan.steps.get(*unit)).map_or("SERVICE", |step| &step.name);
+                said(unit)
+                    .and_then(|step| step.wait.as_ref())
+                    .map(|wait| Problem::new(wait.to_string(), wait.hint(service)))
             }
             Question::RollbackFailed | Question::Stopped | Question::StepPause | Question::Held { .. } => None,
         };
@@ -237,11 +240,7 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // The hint is about what another tool replaced.
             if edited.is_none() {
-                self.say(
-                    StyleRole::Hint,
-                    &hint::text(&hint, &self.model.config.keymap, KeyContext::Change),
-                    &mut lines,
-                );
+                self.say(StyleRole::Hint, &hint::text(&hint, self.model, KeyContext::Change), &mut lines);
             }
         }
         if let Some(unit) = edited {

@@ -15,6 +15,7 @@ use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifes
 use pinnace_core::pinning::short_forms::Completed;
 use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -306,7 +307,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
         _ if why.concerns_login() && !matches!(why, LookupError::Credentials { .. }) => log_in(model, host),
         LookupError::Unreachable(_) => "type a tag that you know: its plan says what could not be checked".to_owned(),
         LookupError::RateLimited => "wait, or log in: most registries allow more requests after a login".to_owned(),
-        LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host),
+        LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host).into(),
         _ => "type an image that you know".to_owned(),
     };
     Problem { why: clean(&text), hint: hint.into() }
@@ -316,7 +317,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
 fn log_in(model: &Model, host: &str) -> String {
     match model.config.keymap.keys_for(model.focus.screen, Action::Login) {
         Some(key) => format!("press {key} to log in, for this console only"),
-        None => format!("log in with `docker login {host}`"),
+        None => format!("log in with {}", Command::Login(host.to_owned())),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::{Node, NodeState};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
@@ -73,7 +74,7 @@ fn why_empty(model: &Model) -> Table {
         }
         _ if !world.is_painted() => "reading nodes and services …".to_owned(),
         _ if world.services.is_empty() => {
-            "This swarm has no services. `docker stack deploy -c FILE NAME` adds some.".to_owned()
+            model.invocation(model.active).sentence(&format!("No services yet. Add some: {}", Command::Deploy))
         }
         _ if model.clusters.count() > 1 && !model.all_clusters => {
             format!(

@@ -106,7 +106,7 @@ impl ImageState {
             sections.insert(1.min(sections.len()), Section { title: format!("contract {name}"), lines });
         }
         for line in sections.iter_mut().flat_map(|section| &mut section.lines) {
-            line.text = hint::clause(&line.text, &model.config.keymap, KeyContext::Image).into();
+            line.text = hint::clause(&line.text, model, KeyContext::Image).into();
         }
         self.sections = sections;
     }

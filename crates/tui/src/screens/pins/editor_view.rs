@@ -188,11 +188,7 @@ impl<'a> EditorRenderer<'a> {
             self.wrapped(StyleRole::Dim, &format!("for {}", clean(&finding.subject)), lines);
         }
         if !finding.hint.is_empty() {
-            self.wrapped(
-                StyleRole::Hint,
-                &hint::text(&finding.hint, &self.model.config.keymap, KeyContext::Pins),
-                lines,
-            );
+            self.wrapped(StyleRole::Hint, &hint::text(&finding.hint, self.model, KeyContext::Pins), lines);
         }
     }
 

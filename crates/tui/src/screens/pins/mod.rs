@@ -632,7 +632,7 @@ fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
         lines.extend([format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)]);
         lines.push(clean(&finding.message));
         if !finding.hint.is_empty() {
-            lines.push(hint::text(&finding.hint, &model.config.keymap, KeyContext::Pins));
+            lines.push(hint::text(&finding.hint, model, KeyContext::Pins));
         }
         lines.push(String::new());
     }

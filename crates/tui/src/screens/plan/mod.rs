@@ -612,11 +612,8 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
     let Some(step) = plan.steps.get(screen.at) else {
         let finding = screen.chosen_finding()?;
-        let lines = vec![
-            clean(&finding.subject),
-            clean(&finding.message),
-            hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan),
-        ];
+        let lines =
+            vec![clean(&finding.subject), clean(&finding.message), hint::text(&finding.hint, model, KeyContext::Plan)];
         return Some(TextDialog::new(format!("{} {}", finding.severity, clean(&finding.code)), lines));
     };
     let Values { from, to } = step.values(clean);
@@ -638,7 +635,7 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
         lines.push(clean(&format!("{:<8} {}: {}", finding.severity.to_string(), finding.code, finding.message)));
         lines.extend(
             (!finding.hint.is_empty())
-                .then(|| format!("         {}", hint::text(&finding.hint, &model.config.keymap, KeyContext::Plan))),
+                .then(|| format!("         {}", hint::text(&finding.hint, model, KeyContext::Plan))),
         );
     }
     lines.extend(pin_changes::describe(plan).map(|changes| format!("pins     {changes}")));

@@ -8,7 +8,8 @@ use pinnace_core::history::releases::ReleaseRow;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{ReleaseChoice, Scope};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 
 use crate::action::{Action, KeyContext};
@@ -89,7 +90,8 @@ impl Screen for ReleasesState {
                 });
             }
             Action::Copy => {
-                let command = format!("pinnace rollback {} --release {number}", quoted(&self.group.to_string()));
+                let command =
+                    model.invocation(self.cluster).complete(&Command::restore(&self.group.to_string(), number).line());
                 copy(model, &clean(&command), effects);
             }
             Action::Details => {

@@ -1,6 +1,7 @@
 //! The list of a group's releases, with all changes of the chosen one below it.
 
 use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::Frame;
@@ -55,7 +56,8 @@ fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)>
     Some(if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
         (StyleRole::Warning, loss.describe())
     } else if !world.keeps_releases() {
-        (StyleRole::Text, "This swarm keeps no releases. To start, run `pinnace releases enable`.".to_owned())
+        let text = format!("This swarm keeps no releases. To start, run {}.", Command::EnableReleases);
+        (StyleRole::Text, model.invocation(screen.cluster).sentence(&text))
     } else if screen.is_proposing || world.release_query(&screen.group).is_some() {
         (StyleRole::Waiting, "reading the releases …".to_owned())
     } else if let Some(why) = &releases.failure {

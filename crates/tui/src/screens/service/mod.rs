@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace_core::diagnosis::health_check;
-use pinnace_core::diagnosis::placement::{PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement};
+use pinnace_core::diagnosis::placement::{PlacementDiagnosis, diagnose, waits_for_placement};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Task};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::{clean, command_line};
 use pinnace_core::world::World;
 use ratatui::Frame;
@@ -35,6 +36,7 @@ use crate::screens::{
     service_pane,
 };
 use crate::widgets::task_table::task_dialog;
+use pinnace_core::world::selector;
 
 /// A tab of the service screen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -147,8 +149,8 @@ impl Screen for ServiceState {
             entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.ticket.change.clone()))
         };
         let lacking_node =
-            self.placement.iter().flat_map(|found| &found.remedies).find_map(|remedy| match &remedy.action {
-                RemedyAction::ActivateNode(id) => Some(id.clone()),
+            self.placement.iter().flat_map(|found| &found.remedies).find_map(|remedy| match &remedy.command {
+                Some(Command::ActivateNode(name)) => selector::node(world, name).ok(),
                 _ => None,
             });
         Selection {

@@ -1,18 +1,21 @@
 //! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
 
-use pinnace_core::diagnosis::placement::{
-    ConditionState, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
-};
+use pinnace_core::diagnosis::placement::{ConditionState, NodeVerdict, PlacementCondition, PlacementDiagnosis};
 use pinnace_core::plan::Goal;
+use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 
-use crate::action::{Action, KeyContext};
+use crate::action::KeyContext;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::screens::service::{ServiceState, ServiceTab};
 use crate::screens::{Screen as _, commands};
+use crate::widgets::hint;
 use crate::wrap::wrapped;
+use pinnace_core::diagnosis::NextStep;
+use pinnace_core::plan::NodeLabels;
+use pinnace_core::world::selector;
 
 /// The least number of nodes that are listed, however much there is to say below them.
 const LEAST_NODES: usize = 4;
@@ -37,7 +40,7 @@ pub(crate) enum PlacementLine {
 
 impl PlacementLine {
     /// Returns the remedy that the line belongs to.
-    fn remedy<'a>(&self, found: &'a PlacementDiagnosis) -> Option<&'a PlacementRemedy> {
+    fn remedy<'a>(&self, found: &'a PlacementDiagnosis) -> Option<&'a NextStep> {
         match self {
             Self::Remedy(at, ..) | Self::Command(at, _) => found.remedies.get(*at),
             _ => None,
@@ -50,26 +53,33 @@ pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goa
     if screen.tab != ServiceTab::Placement || commands::selected_node(model, &screen.selection(model)).is_ok() {
         return None;
     }
-    screen.placement.as_ref()?.remedies.iter().find_map(|remedy| match &remedy.action {
-        RemedyAction::LabelNode { node, labels, .. } => Some(Goal::labels(node.clone(), labels.clone())),
+    let world = &model.clusters[screen.cluster].world;
+    screen.placement.as_ref()?.remedies.iter().find_map(|remedy| match &remedy.command {
+        Some(Command::LabelNode(node, labels)) => {
+            Some(Goal::labels(selector::node(world, node).ok()?, NodeLabels::read(labels, &[]).ok()?))
+        }
         _ => None,
     })
 }
 
 /// Returns the key of a remedy's plan, if pinnace has one.
-fn plan_key(model: &Model, screen: &ServiceState, remedy: &PlacementRemedy) -> Option<String> {
-    let action = match &remedy.action {
-        RemedyAction::Rollback => Action::Rollback,
-        RemedyAction::PinImage => Action::Pins,
-        RemedyAction::ActivateNode(id)
-            if commands::selected_node(model, &screen.selection(model)).is_ok_and(|node| node.id == *id) =>
-        {
-            Action::NodeActions
+fn plan_key(model: &Model, screen: &ServiceState, remedy: &NextStep) -> Option<String> {
+    let command = remedy.command.as_ref()?;
+    let has_plan = match command {
+        Command::Rollback(..) | Command::Plan(..) => true,
+        Command::ActivateNode(name) => {
+            let selected = commands::selected_node(model, &screen.selection(model)).ok()?;
+            selector::node(&model.clusters[screen.cluster].world, name).is_ok_and(|id| id == selected.id)
         }
-        RemedyAction::LabelNode { .. } if missing_labels(model, screen).is_some() => Action::NodeActions,
-        RemedyAction::ActivateNode(_) | RemedyAction::LabelNode { .. } | RemedyAction::Other => return None,
+        Command::LabelNode(..) => missing_labels(model, screen).is_some(),
+        _ => false,
     };
+    let (_, action) = hint::binding(command, KeyContext::Service).filter(|_| has_plan)?;
     model.config.keymap.keys_for(KeyContext::Service, action).map(ToString::to_string)
+}
+
+fn command_line(model: &Model, screen: &ServiceState, remedy: &NextStep) -> Option<String> {
+    Some(clean(&model.invocation(screen.cluster).complete(&remedy.command.as_ref()?.line())))
 }
 
 /// Lists the lines of the tab.
@@ -89,8 +99,8 @@ pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> 
         for text in wrapped(&clean(&remedy.text), room) {
             below.push(PlacementLine::Remedy(at, key.take(), text));
         }
-        if !has_key && !remedy.command.is_empty() {
-            below.push(PlacementLine::Command(at, clean(&remedy.command)));
+        if !has_key && let Some(command) = command_line(model, screen, remedy) {
+            below.push(PlacementLine::Command(at, command));
         }
     }
     let all = found.nodes.len();
@@ -134,7 +144,7 @@ pub(crate) fn command(model: &Model, screen: &ServiceState) -> Option<String> {
     let found = screen.placement.as_ref().filter(|_| screen.tab == ServiceTab::Placement)?;
     let lines = lines(model, screen);
     if let Some(remedy) = lines.get(screen.scroll.at).and_then(|line| line.remedy(found)) {
-        return (!remedy.command.is_empty()).then(|| clean(&remedy.command));
+        return command_line(model, screen, remedy);
     }
     lines.into_iter().find_map(|line| match line {
         PlacementLine::Command(_, command) => Some(command),
@@ -147,7 +157,7 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     let Some(found) = &screen.placement else { return vec!["nothing is known of its placement yet".to_owned()] };
     let line = lines(model, screen).into_iter().nth(screen.scroll.at);
     if let Some(remedy) = line.as_ref().and_then(|line| line.remedy(found)) {
-        return vec![clean(&remedy.text), String::new(), clean(&remedy.command)];
+        return vec![clean(&remedy.text), String::new(), command_line(model, screen, remedy).unwrap_or_default()];
     }
     if let Some(PlacementLine::Node(at)) = line
         && let Some(node) = found.nodes.get(at)

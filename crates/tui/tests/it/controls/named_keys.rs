@@ -1,8 +1,5 @@
 //! Tests of the keys that texts name: each works where the text is shown.
 
-use std::collections::BTreeSet;
-use std::path::Path;
-
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::{State, resolve};
 use pinnace_tui::model::unavailable::Unavailable;
@@ -15,33 +12,30 @@ fn bound(state: &State, context: KeyContext, key: &str) -> Option<Action> {
     bindings.into_iter().find(|binding| binding.keys.to_string() == key).map(|binding| binding.action)
 }
 
-/// Returns the controls that the sources at a path name.
-fn controls_in(path: &Path) -> BTreeSet<String> {
-    if let Ok(entries) = path.read_dir() {
-        return entries.flat_map(|entry| controls_in(&entry.unwrap().path())).collect();
-    }
-    let text = std::fs::read_to_string(path).unwrap();
-    text.split("Control::").skip(1).map(|rest| rest.chars().take_while(char::is_ascii_alphabetic).collect()).collect()
-}
-
 #[test]
 fn findings_name_keys_that_work_beside_them() {
-    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src");
-    let mut controls = &controls_in(&core.join("planner")) | &controls_in(&core.join("text/hint.rs"));
-    // Drift is a finding about what runs, never one of a plan; the hint about variables says where its key works.
-    controls.retain(|name| !["AcceptDrift", "ToPin", "Variables"].contains(&name.as_str()));
-    assert!(controls.len() > 10);
+    // What the console gives as a key for the commands and options in the findings of a plan.
+    let mut actions = vec![Action::Candidates, Action::CopyFix, Action::History, Action::Inspect, Action::Login];
+    actions.extend([Action::Logs, Action::Rollback, Action::SetReplicas, Action::AcceptUnverified, Action::MarkAll]);
+    actions.extend([Action::Override, Action::MoveUnitDown]);
+    // On other screens, the hints about these options add "in the plan".
+    let options = [
+        Action::Credentials,
+        Action::StepMode,
+        Action::StopFirst,
+        Action::ToggleFold,
+        Action::Via,
+        Action::WholeDeploy,
+    ];
+    actions.extend(options);
     let state = crate::scenario::plan(120, 40);
     let bindings = state.model.config.keymap.bindings_for(KeyContext::Plan);
-    controls.retain(|name| {
-        let Some(here) = bindings.iter().find(|binding| format!("{:?}", binding.action) == *name) else { return true };
-        // On other screens, the hints about these options add "in the plan".
-        let is_option =
-            [Action::Credentials, Action::ToggleFold, Action::Via, Action::WholeDeploy].contains(&here.action);
-        let elsewhere = bound(&state, KeyContext::Fleet, &here.keys.to_string()).filter(|_| !is_option);
+    actions.retain(|action| {
+        let Some(here) = bindings.iter().find(|binding| binding.action == *action) else { return true };
+        let elsewhere = bound(&state, KeyContext::Fleet, &here.keys.to_string()).filter(|_| !options.contains(action));
         resolve(&state, here.action) == Err(Unavailable::NotHere) || elsewhere.is_some_and(|other| other != here.action)
     });
-    assert!(controls.is_empty(), "dead or ambiguous in a plan: {controls:?}");
+    assert!(actions.is_empty(), "dead or ambiguous in a plan: {actions:?}");
 }
 
 #[test]

@@ -183,10 +183,7 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     let shown = text(&state);
     // Neither the cause nor the hint is cut.
     assert!(shown.contains("docker.io requires a login, and pinnace has none"), "{shown}");
-    assert!(
-        shown.contains("as the user that runs pinnace, or press `L` to log in ") && shown.contains("L log in"),
-        "{shown}"
-    );
+    assert!(shown.contains("has to log in: `L` ") && shown.contains("L log in"), "{shown}");
     insta::assert_snapshot!("image_failed_80x24", picture(&state));
     press(&mut state, "esc");
     state.model.now = Time(NOW.0 + 6000);

@@ -140,7 +140,7 @@ impl Note {
             Self::KeptAfterOthersFail { is_whole_spec: false } => "once it runs, it keeps the new image, even if a later service fails".into(),
             Self::CanaryLosesParts(parts) => format!("after its canary, no later rollback can restore {parts}"),
             Self::CreatedStays => "it stays, even if the deploy fails".into(),
-            Self::LoginOverwritesPrevious => "the login overwrites the previous spec, which Docker's own rollback uses".into(),
+            Self::LoginOverwritesPrevious => "this overwrites the previous spec, which Docker's own rollback uses".into(),
 
             Self::SiteIsAsked => "it has to answer once the old tasks are gone".into(),
             Self::SiteFails(answer) => format!("it fails now ({answer}); if it still does afterwards, nothing is rolled back"),

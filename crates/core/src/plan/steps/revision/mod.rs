@@ -37,6 +37,9 @@ pub struct PlannedPart {
     pub detail: String,
     #[serde(rename = "taken")]
     pub is_taken: bool,
+    /// Set if the earlier revision does not have it.
+    #[serde(default, rename = "new", skip_serializing_if = "std::ops::Not::not")]
+    pub is_new: bool,
     /// The reason why it cannot be restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,

@@ -4,10 +4,11 @@ use crate::plan::PlannedPart;
 use crate::text::sanitize::clean;
 
 impl PlannedPart {
-    /// Says what the rollback does with the part: `restored`, `stays`, or why it cannot be restored.
+    /// Says what the rollback does with the part: `restored`, `removed`, `stays`, or why it cannot be restored.
     pub fn fate(&self) -> String {
         match (&self.obstacle, self.is_taken) {
             (Some(why), _) => format!("cannot be restored: {}", clean(why)),
+            (None, true) if self.is_new && !self.key.name.is_empty() => "removed".to_owned(),
             (None, true) => "restored".to_owned(),
             (None, false) => "stays".to_owned(),
         }

@@ -13,6 +13,8 @@ use crate::swarm::{
     Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeId, NodeLoads, NodeState,
     RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
 };
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 use crate::time::Time;
 use crate::timeline::Timeline;
@@ -54,7 +56,10 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
         let severity = if back { Severity::Info } else { Severity::Warning };
         let finding = FindingWithoutSubject::new(severity, Code::DangerousPolicy, danger, "").about(&[service], world);
         findings.push(finding.service_hint(|name| {
-            format!("first run `docker service update --update-parallelism 1 --update-failure-action pause {name}`")
+            format!(
+                "first run `docker service update --update-parallelism 1 --update-failure-action pause {}`",
+                quoted(name)
+            )
         }));
     }
     findings
@@ -88,13 +93,12 @@ fn removal(service: &Service, impossible: &[(&str, Option<String>)]) -> String {
         [] => service.constraints.iter().map(String::as_str).collect(),
         some => some.iter().map(|(constraint, _)| *constraint).collect(),
     };
-    let options: Vec<String> = all.iter().map(|constraint| format!("--constraint-rm {}", quoted(constraint))).collect();
-    let remove = format!("`docker service update {} {}`", options.join(" "), quoted(&service.name));
+    let flags = all.iter().map(|constraint| Flag::ConstraintRemove((*constraint).to_owned())).collect();
+    let remove = Command::Set(service.name.clone(), flags);
     let label = all.first().and_then(|constraint| constraint.strip_prefix("node.labels."));
     match label.and_then(|label| label.split_once("==")) {
         Some((key, value)) => {
-            let label = quoted(&format!("{}={}", key.trim(), value.trim()));
-            let add = format!("`pinnace node label NODE {label}`");
+            let add = Command::LabelNode("NODE".to_owned(), vec![format!("{}={}", key.trim(), value.trim())]);
             format!("remove the constraint: {remove}; or label a node: {add}")
         }
         None => format!("remove the constraint: {remove}"),
@@ -130,9 +134,9 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
     let names = names.join(", ");
     let message = format!("{names} {verb} no new tasks: the old task would stop and the new one stay pending");
     let hint = if away.iter().all(|node| node.state != NodeState::Ready) {
-        "bring the node back first: start its machine, or the Docker daemon on it"
+        "bring the node back first: start its machine, or the Docker daemon on it".to_owned()
     } else {
-        "make the node available first: `docker node update --availability active NODE`"
+        format!("make the node available first: {}", Command::activate_a_node())
     };
     Some(FindingWithoutSubject::new(severity, Code::NodeNotReady, message, hint))
 }
@@ -209,9 +213,9 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
     Some(match group.kind {
         GroupKind::Database => info("the pgEdge control plane may bring back its spec's image at its next update")
-            .hint(Hint::permanent_fix(&quoted(&group.name)) + " the `orchestrator_opts.swarm.image` for its spec"),
+            .hint(Hint::permanent_fix(&group.name) + " the `orchestrator_opts.swarm.image` for its spec"),
         GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
-            .hint(format!("`pinnace pins {} --write FILE` updates that file", quoted(&group.name))),
+            .hint(Command::WriteStackFile(group.name.clone()) + " updates that file"),
         GroupKind::Service | GroupKind::Nodes => return None,
     })
 }
@@ -250,7 +254,7 @@ mod tests {
         let [finding] = &found[..] else { panic!("{found:?}") };
         assert_eq!((finding.severity, finding.is(Code::NoNodeFits)), (Severity::Error, true));
         let hint = &finding.hint;
-        assert!(hint.contains("`docker service update --constraint-rm node.labels.disk==nvme pay_worker`"), "{hint}");
+        assert!(hint.contains("`pinnace set pay_worker --constraint-rm node.labels.disk==nvme`"), "{hint}");
         assert!(hint.contains("`pinnace node label NODE disk=nvme`"), "{hint}");
     }
 

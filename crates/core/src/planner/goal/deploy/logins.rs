@@ -5,7 +5,10 @@ use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
 use crate::planner::object_steps::object_step;
 use crate::planner::{Draft, Inputs, about};
+use crate::swarm::reason::Reason;
 use crate::swarm::{Database, PLACEMENT, Service, ServiceMode, TemplateParts};
+use crate::text::command::Command;
+use crate::text::hint::Hint;
 use crate::timeline::Workload;
 
 pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, proposed: &ProposedService) {
@@ -26,19 +29,29 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         let is_resting = input.world.tasks(&service.id).iter().all(|task| task.state.is_over());
         step.add_notes((is_resting && service.mode != ServiceMode::Replicated(0)).then_some(Note::Parked));
     }
-    let roll_back = "roll it back first, unless it fails for lack of a login";
-    let harm = if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
-        Some(("its rollout is paused, and the login would continue it", roll_back))
+    let roll_back = || Hint::from("roll it back first, unless it fails for lack of a login");
+    let harm = if !input.deploys_file() && fails_to_pull(input, service) {
+        None
+    } else if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
+        Some(("its rollout is paused, and the login would continue it", roll_back()))
     } else if input.world.state(&service.id).is_trouble() && service.has_new_revision() {
-        Some(("it is in trouble, and the login may overwrite the last copy of what worked", roll_back))
+        Some(("it is in trouble, and the login may overwrite the last copy of what worked", roll_back()))
     } else if effect.restarts > 0 && Database::of(service).is_some() {
-        let hint = "restart it first with `pinnace redeploy`, or leave it out with `--skip`";
+        let hint =
+            "restart it first with " + Command::Redeploy(service.name.clone(), Vec::new()) + ", or send it no login";
         Some(("it is a database, and a new login restarts a task that has outlived a change of its placement", hint))
     } else {
         None
     };
     draft.findings.extend(harm.map(|(harm, hint)| about(service, Severity::Warning, Code::LoginSent, harm).hint(hint)));
     draft.steps.push(step);
+}
+
+/// Returns whether its last failure is one that a login can mend.
+fn fails_to_pull(input: &Inputs<'_>, service: &Service) -> bool {
+    let timeline = input.world.timeline(service);
+    let last = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
+    last.is_some_and(|run| Reason::of(&run.task.error) == Reason::Pull)
 }
 
 /// Returns whether a new login would start a task that is meant to end.

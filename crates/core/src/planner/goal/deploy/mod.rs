@@ -29,6 +29,7 @@ use crate::planner::object_steps::object_step;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels};
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
+use crate::text::command::Command;
 use crate::text::{clean, quoted};
 use crate::timeline::{RunVerdict, Workload};
 
@@ -148,7 +149,7 @@ fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &Propos
         ),
         Some(service) if after.is_held() && input.world.has_leftover_hold(service) => (
             "it still has the hold of a canary, so only its first tasks would change",
-            format!("end that first: `pinnace rollback {}`", quoted(&after.name)),
+            format!("end that first: {}", Command::rollback(&after.name)),
         ),
         Some(service)
             if service.has_scheduler()

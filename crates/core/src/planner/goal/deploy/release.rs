@@ -14,6 +14,8 @@ use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, short};
 use crate::swarm::{GroupKind, STACK, Service};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 use crate::timeline::Workload;
 
@@ -49,7 +51,7 @@ pub(super) fn explain(
         let host = ImageRef::parse(service.image()).map(|image| image.host).unwrap_or_default();
         if restored.without_login.contains(&service.name) {
             let message = format!("its image needs a login for {host}, which no release keeps");
-            let hint = format!("run `docker login {}`", quoted(&host));
+            let hint = format!("run {}", Command::Login(host.clone()));
             draft.findings.push(about(service, Severity::Error, Code::PartMissing, message).hint(hint));
         } else if proposed.has_login {
             let message = format!("no release keeps a login, so it gets yours for {host}");
@@ -74,11 +76,8 @@ pub(super) fn explain(
     let newer: Vec<&String> = newer.map(|service| &service.name).collect();
     if !newer.is_empty() && !restored.choice.prune {
         let message = format!("services that the release does not have stay: {}", join_names(&newer, NAMED));
-        let hint = format!(
-            "`pinnace rollback {} --release {} --prune` removes them",
-            quoted(&input.group.to_string()),
-            release.number
-        );
+        let hint = Command::Rollback(input.group.to_string(), vec![Flag::Release(release.number), Flag::Prune])
+            + " removes them";
         draft.findings.push(input.finding(Severity::Info, Code::LeftOut, message).hint(hint));
     }
     let jobs = jobs_since(input, draft, release);
@@ -107,7 +106,7 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
         .is_some_and(|stored| stored.crashed_later)
     {
         let message = format!("it was seen in a crash loop with release {number}");
-        let hint = format!("`pinnace releases {}` lists the others", quoted(&input.group.to_string()));
+        let hint = Command::Releases(Some(input.group.to_string())) + " lists the others";
         found.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
     }
     found

@@ -7,6 +7,7 @@ use crate::planner::object_steps::watch_step;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{HealthState, Service};
+use crate::text::hint::Hint;
 use crate::timeline::limits::{UNATTENDED, USUAL_START};
 use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
@@ -38,14 +39,14 @@ pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Se
         draft.steps.push(step);
         let finding =
             about(service, Severity::Info, Code::AlreadyFailing, "an earlier deploy broke it, and it has to recover");
-        draft.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+        draft.findings.push(finding.service_hint(Hint::cause));
         return false;
     }
     let never_worked = workload == Workload::Server && never_worked(input, service, deployed);
     let message =
         if never_worked { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
     let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
-    draft.findings.push(finding.service_hint(|name| format!("`pinnace why {name}` shows the cause")));
+    draft.findings.push(finding.service_hint(Hint::cause));
     never_worked
 }
 

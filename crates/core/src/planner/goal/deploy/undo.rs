@@ -16,6 +16,7 @@ use crate::swarm::{
     EditableFields, MODE, PORTS, PublishedPort, REPLICAS, ROLLBACK_POLICY, STACK_IMAGE, STACK_IMAGE_LABEL, Service,
     ServiceMode, SpecField, UPDATE_POLICY,
 };
+use crate::text::command::Command;
 use crate::text::sanitize::quoted;
 use crate::timeline::Workload;
 
@@ -38,11 +39,7 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
                 match input.world.releases(input.group).worked(&step.name).next() {
                     Some((release, _)) => (
                         "that deploy removed it, and this plan does not bring it back",
-                        format!(
-                            "`pinnace rollback {} --release {}` does",
-                            quoted(&input.group.to_string()),
-                            release.number
-                        ),
+                        format!("{} does", Command::restore(&input.group.to_string(), release.number)),
                     ),
                     None => (
                         "that deploy removed it, and it cannot be restored",

@@ -10,7 +10,7 @@ use crate::history::has_own_trouble;
 use crate::plan::{Note, Scope, StepAction, default_policy};
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
-use crate::text::hint::Control;
+use crate::text::command::Flag;
 
 /// Plans nothing but the end of such delays, if they are all that is wrong in a scope; returns whether they are.
 pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) -> bool {
@@ -49,7 +49,7 @@ pub(crate) fn without_leftover_hold(
     draft.findings.push(if *target == service.editable_fields && waiting > 0 {
         let message = format!("{message}, and the stalled rollout continues");
         about(service, Severity::Warning, Code::LeftoverHold, message)
-            .hint("to go back instead, choose an image with " + Control::Candidates.or("--to IMAGE"))
+            .hint("to go back instead, choose an image with " + Flag::To("IMAGE".to_owned()))
     } else {
         about(service, Severity::Info, Code::LeftoverHold, message)
     });

@@ -20,6 +20,7 @@ use crate::swarm::{
     WHOLE_NODE,
 };
 use crate::text::clean;
+use crate::text::hint::Hint;
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
@@ -47,7 +48,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
     };
     let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
         let message = "no change of nodes that can be undone";
-        let hint = "run `pinnace history` to list the changes";
+        let hint = Hint::changes();
         return draft.findings.push(input.finding(Severity::Info, Code::NoWayBack, message).hint(hint));
     };
     let Some(record) = &entry.record else {
@@ -84,7 +85,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
 
 pub(crate) fn missing_node(draft: &mut Draft<'_>, name: &str) {
     let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
-    draft.findings.push(finding.hint("run `pinnace status` to list the nodes"));
+    draft.findings.push(finding.hint(Hint::nodes()));
 }
 
 fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget<'_>]) {

@@ -7,7 +7,9 @@ use crate::planner::Inputs;
 use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::goal::rollback::root_causes::other_cause;
 use crate::swarm::{ChangeId, HealthState, Service};
-use crate::text::{Hint, quoted};
+use crate::text::Hint;
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::timeline::{RunVerdict, Workload};
 
 /// A part of a rollback's scope that does not go back.
@@ -74,10 +76,15 @@ pub(crate) fn dead_end_findings(
             Scope::Group | Scope::Services(_) => input.group.to_string(),
         };
         let names = services.join(", ");
-        let name = if services.len() == 1 && !is_choice { quoted(&names) } else { "SERVICE".to_owned() };
+        let name = if services.len() == 1 && !is_choice { names.clone() } else { "SERVICE".to_owned() };
         let mut hint = offer.cloned().unwrap_or_else(|| {
-            format!("choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history {name}` lists them")
-                .into()
+            "choose another target with "
+                + Flag::To("CHANGE".to_owned())
+                + " or "
+                + Flag::To("IMAGE".to_owned())
+                + "; "
+                + Command::History(Some(name.clone()))
+                + " lists them"
         });
         let needless = match cause {
             DeadEndCause::RolledBackBy(change) => {
@@ -91,7 +98,7 @@ pub(crate) fn dead_end_findings(
             DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),
             DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
             DeadEndCause::OneShot => {
-                hint = format!("if that does no harm, ask for it: `pinnace rollback {}`", quoted(&names)).into();
+                hint = format!("if that does no harm, ask for it: {}", Command::rollback(&name)).into();
                 let is_periodic = world
                     .service_named(&names)
                     .is_some_and(|service| world.timeline(service).workload == Workload::Periodic);
@@ -112,12 +119,14 @@ pub(crate) fn dead_end_findings(
             continue;
         }
         let parts_are_lost = services.iter().filter_map(|name| failed_revisions_differ(input, name)).max();
-        let choose =
-            Hint::revisions(&name) + " lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+        let choose = Command::Revisions(name.clone())
+            + " lists what it had: choose one with "
+            + Flag::To("IMAGE".to_owned())
+            + ", or pin the image it should run";
         let hint = match (offer, parts_are_lost) {
             (Some(offer), _) => offer.clone(),
             // Images are in the journal, and other parts are not.
-            (None, Some(true)) => copy_is_gone(world),
+            (None, Some(true)) => copy_is_gone(world, &name),
             (None, Some(false)) => {
                 choose + "; if more than the image changed, the copy of what worked is gone" + keep_copies(world)
             }
@@ -125,7 +134,7 @@ pub(crate) fn dead_end_findings(
                 Some(entry)
                     if entry.ticket.labels.kind() == Some(PlanKind::Scale.as_str()) && !entry.left_nothing() =>
                 {
-                    choose + format!("; `pinnace rollback {}` undoes the last scaling", quoted(&entry.ticket.name()))
+                    choose + "; " + Command::Undo(entry.ticket.name()) + " undoes the last scaling"
                 }
                 _ => choose,
             },

@@ -9,7 +9,9 @@ use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, is_named};
 use crate::swarm::Service;
-use crate::text::{Control, Hint, clean, quoted};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::{Hint, clean};
 use crate::time::age;
 
 /// Gives the last step the age of its target.
@@ -50,17 +52,16 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let Some(deploy) = skipped(&past, way) else { return };
     let has_target_image = is_named(deploy.image, &way.editable_fields.image);
     let name = clean(&apart(deploy.image, &way.editable_fields.image).0);
-    let choose = |how: String| "if it did, choose it with " + Control::Candidates.or(how);
+    let choose =
+        |target: String| "if it did, choose it with " + Command::Rollback(service.name.clone(), vec![Flag::To(target)]);
     let (what, hint) = match revision_of(&past, deploy).filter(|_| deploy.is_previous_spec()) {
-        Some(previous) if has_target_image => {
-            ("the previous spec".to_owned(), choose(format!("--to {}", previous.id())))
-        }
-        Some(previous) => (name, choose(format!("--to {}", previous.id()))),
+        Some(previous) if has_target_image => ("the previous spec".to_owned(), choose(previous.id())),
+        Some(previous) => (name, choose(previous.id())),
         None if has_target_image || is_named(deploy.image, service.image()) => (
             format!("an update from {} ago", age(input.now.since(deploy.at))),
             Hint::from("no copy of it is left: if you need it, deploy that stack file again"),
         ),
-        None => (name, choose(format!("pinnace rollback {} --to {}", quoted(&service.name), quoted(deploy.image)))),
+        None => (name, choose(deploy.image.to_owned())),
     };
     let message = format!("this goes back past {what}, which may have worked");
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));

@@ -8,6 +8,8 @@ use crate::history::{RollbackTarget, TargetSearch, before_last_edit, describe_ed
 use crate::plan::Step;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{Service, SpecDifference, is_bookkeeping};
+use crate::text::command::Command;
+use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 
 /// Lets the targets of healthy services undo their last deploys whole.
@@ -73,11 +75,9 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
     let message =
         format!("a newer edit stays, and Docker can no longer undo it after this rollback: {}", describe_edits(&left));
     let finding = about(service, Severity::Info, Code::NewerEdit, message);
-    Some(
-        finding.service_hint(|name| {
-            format!("to undo the last deploy instead, run `pinnace rollback {name} --last-deploy`")
-        }),
-    )
+    Some(finding.service_hint(|name| {
+        format!("to undo the last deploy instead, run {}", Command::Rollback(name.to_owned(), vec![Flag::LastDeploy]))
+    }))
 }
 
 /// Says how to undo a last write that changed only what no rollback restores, such as the replicas or a policy.
@@ -93,13 +93,11 @@ pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hin
     }
     let command = match &service.previous_differs[..] {
         [] => return None,
-        [SpecDifference { before: Some(replicas), .. }] => {
-            format!("pinnace scale {}={replicas}", quoted(&service.name))
-        }
-        _ => format!("docker service rollback {}", quoted(&service.name)),
+        [SpecDifference { before: Some(replicas), .. }] => Command::Scale(service.name.clone(), *replicas),
+        _ => Command::Line(format!("docker service rollback {}", quoted(&service.name))),
     };
     Some(
-        format!("its last update changed only {}; `{command}` undoes that", describe_edits(&service.previous_differs))
+        format!("its last update changed only {}; {command} undoes that", describe_edits(&service.previous_differs))
             .into(),
     )
 }

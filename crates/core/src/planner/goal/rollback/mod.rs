@@ -36,7 +36,9 @@ use crate::planner::order::patroni::survey;
 use crate::planner::{Draft, Inputs, about, check};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
-use crate::text::hint::{Control, Hint};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::hint::Hint;
 use crate::timeline::{RunVerdict, Workload};
 
 /// Services with what they go back to.
@@ -54,8 +56,8 @@ fn built_again(service: &Service) -> Option<Finding> {
         image.short(true)
     );
     let hint = format!(
-        "find its id with `docker images --filter dangling=true` on its node, then `pinnace apply {} --pin ID --unverified`",
-        service.name
+        "find its id with `docker images --filter dangling=true` on its node, then {}",
+        Command::Apply(service.name.clone(), vec![Flag::Pin("ID".to_owned()), Flag::Unverified])
     );
     Some(Finding::new(Severity::Info, Code::RunsByTag, member_of(service), message).hint(hint))
 }
@@ -151,9 +153,9 @@ pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
     let stays = is_spared(input, draft, scope, service) && input.world.timeline(service).workload != Workload::Periodic;
     if stays {
         let finding = about(service, Severity::Info, Code::LeftOut, "left out: it runs once, and would run again");
-        draft
-            .findings
-            .push(finding.service_hint(|name| format!("if that does no harm, ask for it: `pinnace rollback {name}`")));
+        draft.findings.push(
+            finding.service_hint(|name| format!("if that does no harm, ask for it: {}", Command::rollback(name))),
+        );
     }
     stays
 }
@@ -190,11 +192,8 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             RollbackTarget { editable_fields, source: CandidateSource::Now, undoes: None, at: None, revision: None };
         if let Some(chosen) = choose_parts(input, draft, service, &way) {
             let image_only = input.options.rollback.image_only;
-            let how = if image_only {
-                "`--with all` instead of `--image-only`".into()
-            } else {
-                Control::MarkAll.or("--with all")
-            };
+            let how =
+                if image_only { "`--with all` instead of `--image-only`".into() } else { Hint::from(Flag::WithAll) };
             offer = Some(Hint::from(chosen.parts.describe(false)) + " changed: " + how + " takes that back");
             restores |= chosen.parts.restore.is_some();
             let reasons = stays(&chosen.parts).into_iter().collect();
@@ -346,11 +345,11 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
             let message = format!("{} is not known to have run well here", image.short(false));
             let hint = |name: &str| {
                 "choose an image that ran ("
-                    + Control::Candidates.or("--to")
+                    + Flag::To("IMAGE".to_owned())
                     + "), or check this one: "
-                    + Hint::history(name)
+                    + Command::History(Some(name.to_owned()))
                     + " shows the history, "
-                    + Hint::logs(name)
+                    + Command::Logs(name.to_owned())
                     + " the logs"
             };
             found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).service_hint(hint));
@@ -386,7 +385,8 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         }
         let message = format!("it is not known whether {} worked", way.name_beside(service));
         let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
-        let hint = if is_enabled { "" } else { "`pinnace releases enable` records from now on which ones work" };
+        let hint =
+            if is_enabled { Hint::default() } else { Command::EnableReleases + " records from now on which ones work" };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
     let is_warned =
@@ -397,7 +397,11 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         _ => return,
     };
     let hint = |name: &str| {
-        "make sure of it: " + Hint::revisions(name) + " lists the revisions, " + Hint::logs(name) + " shows the logs"
+        "make sure of it: "
+            + Command::Revisions(name.to_owned())
+            + " lists the revisions, "
+            + Command::Logs(name.to_owned())
+            + " shows the logs"
     };
     draft.findings.push(about(service, Severity::Warning, code, message).service_hint(hint));
 }
@@ -417,9 +421,9 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
             let message = format!("only the journal says that {} was here: {by}", image.without_digest());
             let hint = |name: &str| {
                 "check the image and who wrote the entry: "
-                    + Control::Inspect.or("pinnace inspect IMAGE")
+                    + Command::Inspect(image.text.clone())
                     + " shows the image, "
-                    + Hint::history(name)
+                    + Command::History(Some(name.to_owned()))
                     + " the change"
             };
             draft.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).service_hint(hint));
@@ -432,9 +436,8 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         let (to, from) = (image.repository(), present.repository());
         let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
         let message = format!("goes back to another repository: {to} instead of {from}{by}");
-        let hint = "check that this is the right repository: "
-            + Control::Inspect.or("pinnace inspect IMAGE")
-            + " shows the image";
+        let hint =
+            "check that this is the right repository: " + Command::Inspect(image.text.clone()) + " shows the image";
         draft.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));
     }
 }

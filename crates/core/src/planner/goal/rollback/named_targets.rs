@@ -20,6 +20,9 @@ use crate::reference::tag::constancy;
 use crate::reference::{Digest, ImageRef, same};
 use crate::swarm::{ChangeId, Service, with_image};
 use crate::text::clean;
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::hint::Hint;
 use crate::text::name_list::first_names;
 
 /// Returns the target for a revision that the operator named by its id.
@@ -42,7 +45,10 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
         let finding =
             Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
         draft.findings.push(finding.hint(
-            "`pinnace history SERVICE` lists what is left; `--to IMAGE` restores an image alone".to_owned()
+            list_revisions(input, scope)
+                + " lists what is left; "
+                + Flag::To("IMAGE".to_owned())
+                + " restores an image alone"
                 + keep_copies(input.world),
         ));
     }
@@ -63,10 +69,9 @@ fn replaced_revision(
     if at.is_none() && draft.wants.is_empty() {
         let message = "the engine's copy of the revision before that change is gone";
         let finding = about(service, Severity::Error, Code::NoWayBack, message);
-        draft.findings.push(
-            finding
-                .hint("deploy it again; `--to IMAGE` restores its image alone".to_owned() + keep_copies(input.world)),
-        );
+        draft.findings.push(finding.hint(
+            "deploy it again; " + Flag::To("IMAGE".to_owned()) + " restores its image alone" + keep_copies(input.world),
+        ));
     }
     at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
 }
@@ -77,7 +82,7 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     let Some(entry) = history.find(change) else {
         let message = format!("{} has no such change", input.group);
         let finding = Finding::new(Severity::Error, Code::NoWayBack, change.to_string(), message);
-        draft.findings.push(finding.hint("run `pinnace history` to list the changes"));
+        draft.findings.push(finding.hint(Hint::changes()));
         return Vec::new();
     };
     let mut ways = Vec::new();
@@ -134,7 +139,7 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         let message =
             if is_present { "that is the image which runs" } else { "it names no earlier image, and no change" };
         let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
-        draft.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
+        draft.findings.push(finding.hint(list_revisions(input, scope) + " lists its images"));
     }
     ways
 }
@@ -230,4 +235,9 @@ fn tags_to_read(input: &Inputs<'_>, service: &Service, text: &str) -> BTreeSet<F
     let mut wants = queries(input.world, input.group, service, input.facts);
     wants.retain(|want| matches!(want, FactQuery::Tags(_)));
     wants
+}
+
+fn list_revisions(input: &Inputs<'_>, scope: &Scope) -> Command {
+    let services: Vec<&Service> = input.members_in(scope).collect();
+    Command::Revisions(if let [only] = services[..] { only.name.clone() } else { "SERVICE".to_owned() })
 }

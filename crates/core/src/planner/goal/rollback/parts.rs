@@ -17,7 +17,8 @@ use crate::swarm::{
     Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
     Service, SpecCopy, SpecPart, UntouchedHash, member_of,
 };
-use crate::text::{Control, clean};
+use crate::text::clean;
+use crate::text::command::Flag;
 use crate::timeline::RunVerdict;
 
 /// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
@@ -45,7 +46,7 @@ pub(crate) fn choose_parts(
         let (from, to) = apart(service.image(), &way.editable_fields.image);
         let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
         let detail = clean(&format!("{from} → {to}"));
-        let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
+        let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, is_new: false, obstacle: None };
         list.push(PlannedPart { is_taken: chosen_for(input, draft, service, &part, &[]).unwrap_or(true), ..part });
     }
     let takes_image = list.iter().all(|image| image.is_taken);
@@ -53,7 +54,14 @@ pub(crate) fn choose_parts(
     for difference in &differences {
         let (word, name) = part_words(difference);
         let detail = name + &changed_amounts(difference);
-        let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
+        let mut part = PlannedPart {
+            key: difference.key.clone(),
+            word,
+            detail,
+            is_taken: false,
+            is_new: difference.to.is_none(),
+            obstacle: None,
+        };
         for reference in difference.to.iter().flat_map(|part| &part.references) {
             part.obstacle = part.obstacle.or(missing(input, draft, service, reference));
         }
@@ -179,7 +187,7 @@ fn check_parts(
     if parts.restore.is_some() && !is_known && lost.is_empty() {
         let message =
             "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-        let hint = "select all parts to restore what ran (" + Control::MarkAll.or("--with all") + ")";
+        let hint = "select all parts to restore what ran (" + Flag::WithAll + ")";
         draft.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
     }
     let mounts: Vec<&str> =
@@ -187,9 +195,8 @@ fn check_parts(
     if !mounts.is_empty() && Database::of(service).is_some() {
         let message =
             format!("it is a database, and this restores the mount {}: it may start on other data", mounts.join(", "));
-        let hint = "check where the newest data is, or leave the mount out ("
-            + Control::ToggleFold.or("--without mounts")
-            + ")";
+        let hint =
+            "check where the newest data is, or leave the mount out (" + Flag::Without("mounts".to_owned()) + ")";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
 }

@@ -6,7 +6,7 @@ use crate::image::registry::FactQuery;
 use crate::plan::Scope;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::Service;
-use crate::text::{Hint, quoted};
+use crate::text::command::Command;
 
 /// Asks for what may show that another service is to blame. A service without a network uses none.
 pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
@@ -52,8 +52,8 @@ pub(crate) fn check_cause(
         let lead = if is_healthy { "it looks healthy, but " } else { "" };
         let message = format!("{lead}its last deploy is {}", blame(&diagnosis.victims));
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
-        let hint = format!("`pinnace why {}` has the reasons", quoted(victim));
-        draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(Hint::from(hint).in_console("")));
+        let hint = Command::Why(victim.clone()) + " has the reasons";
+        draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint));
     } else if let Some(doubt) = doubt_about_deploy(input.world, service, goes_further) {
         draft.findings.push(about(
             service,

@@ -16,10 +16,11 @@ use crate::planner::check::planned_update::one_shot;
 use crate::planner::goal::rollback::named_targets::before_change;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{ChangeId, Database, GroupKey, GroupKind, HealthState, Service, member_of};
-use crate::text::{Control, Hint, join_names};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::join_names;
 use crate::timeline::RunVerdict;
 use crate::timeline::limits::RECENT;
-use crate::world::RootRemedy;
 use crate::world::exposure::Exposure;
 
 /// The most services that a finding names.
@@ -123,12 +124,12 @@ fn try_previous_spec(
         && service.previous_template.is_some();
     let hint = |name: &str| {
         if has_lost_parts {
-            copy_is_gone(input.world)
+            copy_is_gone(input.world, name)
         } else {
             "find the cause first: "
-                + Hint::logs(name)
+                + Command::Logs(name.to_owned())
                 + " shows the logs, and "
-                + Hint::revisions(name)
+                + Command::Revisions(name.to_owned())
                 + " what it had"
                 + keep_copies(input.world)
         }
@@ -239,7 +240,8 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
         }
     }
     if others.is_empty() {
-        if input.options.rollback.whole_deploy && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
+        let is_asked = input.options.rollback.whole_deploy && input.options.rollback.failed.is_empty();
+        if is_asked && !healthy.is_empty() && deploy.is_none() && !ways.is_empty() {
             let message = "no other service is known to have changed in the same deploy";
             draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message));
         }
@@ -255,7 +257,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
         ways.extend(others);
     } else {
         let message = format!("{changed}; this plan leaves what runs alone");
-        let hint = Control::WholeDeploy.or("--whole-deploy") + " rolls all of it back";
+        let hint = Flag::WholeDeploy + " rolls all of it back";
         draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message).hint(hint));
     }
 }
@@ -477,7 +479,7 @@ pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &m
     if !is_innocent(input.world, service) {
         return false;
     }
-    if remedy != RootRemedy::RollBack || GroupKey::of(root) != *input.group || !has_way_back(input, root) {
+    if !matches!(remedy, Command::Rollback(..)) || GroupKey::of(root) != *input.group || !has_way_back(input, root) {
         dead_ends.push(DeadEnd::new(&Scope::Group, DeadEndCause::Victim, &[service]));
     }
     true

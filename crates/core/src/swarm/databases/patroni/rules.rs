@@ -9,6 +9,7 @@ use super::{Member, MemberService, MemberState, PatroniCluster};
 use crate::finding::Code;
 use crate::swarm::ServiceId;
 use crate::swarm::databases::Situation;
+use crate::text::command::Command;
 use crate::text::size::size;
 use crate::text::{Hint, Problem, quoted};
 
@@ -194,9 +195,9 @@ impl PatroniCluster {
         let mend = diverged.map_or_else(
             || {
                 "fix that first: "
-                    + Hint::logs("SERVICE")
+                    + Command::Logs("SERVICE".to_owned())
                     + " shows the logs, "
-                    + Hint::rollback("SERVICE")
+                    + Command::rollback("SERVICE")
                     + " goes back"
             },
             |member| self.reinit(member).into(),

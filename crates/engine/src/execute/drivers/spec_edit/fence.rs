@@ -10,6 +10,8 @@ use std::time::Duration;
 use pinnace_core::plan::{Direction, EditedObject, StepState};
 use pinnace_core::rollout::EditedFieldsState;
 use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::timeline::Timeline;
 
 use super::{SpecEditor, read};
@@ -47,7 +49,8 @@ pub(super) async fn fence<K: SpecEditor>(
             let (name, change) = (&turn.step.name, run.record.plan.change_name());
             return Err(LeaseLost::Stuck(format!(
                 "ruling out the update of {name} would drop the engine's last copy of the revision that worked: \
-                 `pinnace resume {change} --continue` restores it, and `--ack` gives it up"
+                 {} restores it, and `--ack` gives it up",
+                Command::Resume(change.clone(), vec![Flag::Continue])
             )));
         }
         if tries > TRIES {

@@ -7,6 +7,7 @@ use pinnace_core::plan::GateWait;
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
@@ -97,7 +98,7 @@ impl PatroniGate {
                 return Ok(Some(Ruling::Pass));
             }
             Err(why) => {
-                let hint = Hint::logs(&run.name_of(watch.turn.at)) + " shows what it says";
+                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows what it says";
                 self.recovery.lack = Problem::new(format!("Patroni cannot be reached: {why}"), hint);
             }
             Ok((cluster, source)) => {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use pinnace_core::change::{ChangeState, Question};
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::plan::{NodeAction, Plan, Step, StepService, StepState};
-use pinnace_core::report::outcome::{EndedChange, NextAction, Outcome, Verdict, running};
+use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::rollout::contradiction_note;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Naming, Service, ServiceMode, Task, TaskState};
@@ -20,36 +20,36 @@ use crate::config::StyleRole;
 use crate::model::changes::find;
 use crate::screens::Screen as _;
 use crate::screens::change::view::ChangeView;
+use crate::widgets::hint;
 use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
-    /// Says which keys lead on, as far as they work here.
-    fn next_keys(&self, outcome: Option<&Outcome>) -> String {
+    /// Says which keys lead on, as far as they work here. A next step without such a key gets a sentence before them.
+    fn next_steps(&self, outcome: Option<&Outcome>, lines: &mut Vec<Line<'static>>) {
         let key = |action| self.model.key(KeyContext::Change, action);
         // A change in several clusters has a way back in each.
         let cluster = clean(self.model.clusters[self.screen.cluster].title());
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
         let mut choices = Vec::new();
-        for action in outcome.iter().flat_map(|outcome| &outcome.next) {
-            match action {
-                NextAction::SeeCause(_) => choices.push(format!("{} for the cause", key(Action::Details))),
-                NextAction::RollBack if self.offers_rollback() => {
-                    choices.push(format!("{} to plan a rollback{place}", key(Action::Rollback)));
+        for next in outcome.iter().flat_map(|outcome| &outcome.next) {
+            match next.command().and_then(|command| hint::binding(command, KeyContext::Change)) {
+                Some((_, Action::Details)) => choices.push(format!("{} for the cause", key(Action::Details))),
+                Some((_, Action::Rollback)) => {
+                    if self.offers_rollback() {
+                        choices.push(format!("{} to plan a rollback{place}", key(Action::Rollback)));
+                    }
                 }
-                NextAction::RestartAll => {
-                    choices.push(format!(
-                        "{} on the group to restart all tasks",
-                        self.model.key(KeyContext::Fleet, Action::Redeploy)
-                    ));
+                Some((_, Action::Redeploy)) => {
+                    let key = self.model.key(KeyContext::Fleet, Action::Redeploy);
+                    choices.push(format!("{key} on the group to restart all tasks"));
                 }
-                // The console keeps watching by itself, and asks about a change that is open.
-                _ => {}
+                _ => self.say(StyleRole::Hint, &hint::text(next, self.model, KeyContext::Change), lines),
             }
         }
         if choices.is_empty() || outcome.is_some_and(|outcome| outcome.verdict == Verdict::Done) {
             choices.insert(0, format!("{} to close", key(Action::Back)));
         }
-        format!("press {}", choices.join(", or "))
+        self.say(StyleRole::Hint, &instruction(&format!("press {}", choices.join(", or "))), lines);
     }
 
     /// Adds the outcome, what became of the services since, and what to press next. The stored `summary` stands in for a plan that
@@ -91,7 +91,7 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Text, &statement(&(clean(message) + &way)), lines);
             }
         }
-        self.say(StyleRole::Hint, &instruction(&self.next_keys(outcome.as_ref())), lines);
+        self.next_steps(outcome.as_ref(), lines);
     }
 
     /// Returns whether the hint names the key for a rollback. Below a dialog, no key of the screen is refused.

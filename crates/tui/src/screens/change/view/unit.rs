@@ -50,14 +50,14 @@ impl ChangeView<'_> {
             self.say(StyleRole::Text, &now, lines);
         }
         for note in &step.notes {
-            let note = hint::clause(note, &self.model.config.keymap, KeyContext::Change);
+            let note = hint::clause(note, self.model, KeyContext::Change);
             self.say(StyleRole::Waiting, &format!("note: {note}"), lines);
         }
         if let Some(Problem { why, hint }) = &step.failure
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
         {
             self.say(StyleRole::Failing, &clean(why), lines);
-            self.say(StyleRole::Hint, &hint::text(hint, &self.model.config.keymap, KeyContext::Change), lines);
+            self.say(StyleRole::Hint, &hint::text(hint, self.model, KeyContext::Change), lines);
         }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("canary's log: {line}")));

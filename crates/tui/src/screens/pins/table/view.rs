@@ -249,7 +249,7 @@ pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
         all.extend(more);
     }
     let in_full = all.into_iter().map(|finding| {
-        let hint = hint::text(&finding.hint, &model.config.keymap, model.focus.screen);
+        let hint = hint::text(&finding.hint, model, model.focus.screen);
         format!("{} {} {hint}", finding::sign(finding).0, finding::statement(finding))
     });
     dialog.lines.splice(0..0, in_full.chain(passed));

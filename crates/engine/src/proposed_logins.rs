@@ -1,12 +1,39 @@
-//! Completes the proposal of a release with logins, of which the engine gives nobody a copy.
+//! Completes the proposal of a release or a hotfix with logins, of which the engine gives nobody a copy.
 
 use pinnace_core::plan::{Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::reference::ImageRef;
+use pinnace_core::text::command::Command;
 
 use crate::cluster::Cluster;
 use crate::docker::NotRestorable;
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::text::problem::Problem;
 
 impl Cluster {
+    /// Gives the services of a hotfix the operator's login.
+    ///
+    /// # Errors
+    /// If there is none for the registry of one of them.
+    pub async fn add_logins(&self, proposal: &mut Proposal) -> Result<(), Problem> {
+        for proposed in &mut proposal.services {
+            let image = ImageRef::parse(proposed.after.image())
+                .map_err(|why| Problem::new(format!("its image names no registry: {why}"), ""))?;
+            let missing = || {
+                Problem::new(
+                    format!("you have no login for {}", image.host),
+                    "run " + Command::Login(image.host.clone()),
+                )
+            };
+            let login = self.credentials().header(&image).await.map_err(|error| {
+                let why = LookupError::from(error);
+                Problem::new(why.text(), why.hint(&image.host))
+            })?;
+            self.docker.propose_login(&proposed.after.name, login.ok_or_else(missing)?);
+            proposed.has_login = true;
+        }
+        Ok(())
+    }
+
     /// Proposes the specs of a release. A service that comes back, or returns to another registry, gets the operator's login unless
     /// its image is known to be public.
     pub async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {

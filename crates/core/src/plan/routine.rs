@@ -1,0 +1,27 @@
+//! Leaves out of a plan what a pipeline would print in every run.
+
+use super::{Plan, PlanKind};
+use crate::finding::{Finding, Severity};
+
+impl Plan {
+    /// Returns it without the notes that one of these earlier plans had word for word. A plan that needs a decision keeps all.
+    #[must_use]
+    pub fn without_notes_of(&self, earlier: &[Self]) -> Self {
+        let mut plan = self.clone();
+        let needs_decision = self.findings.iter().any(|finding| finding.severity != Severity::Info);
+        if self.kind != PlanKind::Pin || needs_decision || self.active().next().is_none() {
+            return plan;
+        }
+
+        let is_same = |one: &Finding, other: &Finding| (&one.subject, &one.message) == (&other.subject, &other.message);
+        for before in earlier.iter().filter(|before| before.kind == PlanKind::Pin) {
+            plan.findings.retain(|finding| !before.findings.iter().any(|told| is_same(finding, told)));
+            for step in plan.steps.iter_mut().filter(|step| step.action.is_active()) {
+                for (_, told) in before.active().filter(|(_, told)| told.name == step.name) {
+                    step.notes.retain(|note| !told.notes.iter().any(|told| told.text == note.text));
+                }
+            }
+        }
+        plan
+    }
+}

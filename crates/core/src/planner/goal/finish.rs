@@ -1,0 +1,34 @@
+//! The step that finishes an update which Docker has paused.
+
+use crate::finding::{Code, Severity};
+use crate::plan::{Note, ObjectStep, TaskImpact};
+use crate::planner::object_steps::object_step;
+use crate::planner::{Draft, Inputs, about};
+use crate::text::command::Command;
+
+pub(super) fn finish(input: &Inputs<'_>, draft: &mut Draft<'_>, name: &str) {
+    let Some(service) = input.world.service_named(name).filter(|service| input.world.can_finish_update(service)) else {
+        let message = format!("nothing to do: Docker has paused no update of {name}");
+        return draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
+    };
+    draft.want_history(input, service);
+
+    let timeline = input.world.timeline(service);
+    if !timeline.has_recovered() {
+        let message = "its new tasks are not known to stay up, and this gives all tasks their revision";
+        let hint = "to go back instead, use " + Command::rollback(name);
+        draft.findings.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
+    }
+
+    let mut effect = TaskImpact::default();
+    for run in timeline.runs.iter().filter(|run| run.is_running()) {
+        if run.is_current {
+            effect.stays += 1;
+        } else {
+            effect.restarts += 1;
+        }
+    }
+    let mut step = object_step(service, ObjectStep::Finish { service: service.id.clone() }, effect);
+    step.note(Note::LoginOverwritesPrevious);
+    draft.steps.push(step);
+}

@@ -1,0 +1,85 @@
+//! What an operator can do once a change has stopped.
+
+use super::{EndedChange, Verdict};
+use crate::plan::{NodeAction, PlanKind, Target};
+use crate::text::Hint;
+use crate::text::command::{Command, Flag};
+
+impl EndedChange<'_> {
+    pub(super) fn next(&self, verdict: Verdict) -> Vec<Hint> {
+        match verdict {
+            Verdict::Held => Vec::from_iter(self.progress.held().map(|at| self.decide_canary(at))),
+            Verdict::Unfinished => self.finish(),
+            Verdict::Undone | Verdict::TooEarly => Vec::new(),
+            _ if self.is_replaced() => Vec::new(),
+            Verdict::Partial if let Some(at) = self.failed_rollback() => {
+                vec![
+                    self.see_cause(at),
+                    "if the old version cannot start after a migration, deploy a fixed new one".into(),
+                ]
+            }
+            Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => self.after_end(verdict),
+        }
+    }
+
+    fn after_end(&self, verdict: Verdict) -> Vec<Hint> {
+        let plan = self.plan;
+        let mut next = Vec::new();
+        let failed =
+            self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
+        next.extend(failed.filter(|at| !plan.steps[*at].verifies()).map(|at| self.see_cause(at)));
+
+        // The way back from a rollback would bring what failed, and a restart has none.
+        let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
+        if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
+            let is_drain = plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain));
+            let effect = if is_drain { " ends the drain, and moves no task back" } else { " undoes it" };
+            next.push(Command::Undo(plan.change_name()) + effect);
+        } else if let Some(failed) = failed {
+            let is_left = self.edits_left().any(|(at, step)| at == failed && step.image().is_some());
+            if is_left && !plan.is_irreversible() {
+                next.push(Command::Revisions(plan.steps[failed].name.clone()) + " lists what it can go back to");
+            }
+        } else if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
+            next.push(match &plan.steps[..] {
+                [only] => Command::Redeploy(only.name.clone(), Vec::new()) + " restarts all its tasks",
+                _ => Command::Redeploy(plan.group.to_string(), Vec::new()) + " restarts all tasks",
+            });
+        }
+        next
+    }
+
+    fn see_cause(&self, at: usize) -> Hint {
+        let step = &self.plan.steps[at];
+        let is_created = step.creates_service() && self.progress.carries(at);
+        if matches!(step.target(), Target::Nothing) && !is_created && !step.only_watches() {
+            Command::Status(Some(self.plan.group.to_string())) + " shows the stack"
+        } else {
+            Command::Why(step.name.clone()) + " has more details"
+        }
+    }
+
+    fn decide_canary(&self, at: usize) -> Hint {
+        let resume = |flag| Command::Resume(self.plan.change_name(), vec![flag]);
+        let choices = resume(Flag::Continue) + " updates the rest; " + resume(Flag::RollBack);
+        if self.progress.carries_beside_hold() {
+            choices
+                + " undoes the whole change; "
+                + Command::rollback(&self.plan.steps[at].name)
+                + " rolls back only the canary"
+        } else {
+            choices + " rolls back the canary"
+        }
+    }
+
+    fn finish(&self) -> Vec<Hint> {
+        let mut next = Vec::new();
+        if self.plan.deploys_file() && !self.plan.goes_back() && self.progress.lost.is_none() {
+            next.push("to finish it, run the same deploy again".into());
+        }
+        next.push(
+            Command::Resume(self.plan.change_name(), Vec::new()) + " lists the choices: continue, roll back or keep",
+        );
+        next
+    }
+}

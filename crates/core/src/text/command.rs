@@ -1,0 +1,239 @@
+//! What an operator can do next, as a value. Only this module spells the commands of hints, and only `Invocation` gives them their
+//! cluster. The console maps the same values to keys.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use super::sanitize::{quoted, quoted_path};
+
+/// A command with the names of what it acts on. A name in capitals, such as `SERVICE`, is for the operator to fill in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    Status(Option<String>),
+    Nodes,
+    AskPatroni,
+    Why(String),
+    /// Shows what each node lacks for a task of the service.
+    WhyPending(String),
+    MeasureNodes(String),
+    Top,
+    Logs(String),
+    History(Option<String>),
+    /// Lists what a service can go back to.
+    Revisions(String),
+    Report,
+    Record,
+    Outdated,
+    Inspect(String),
+    Check(String),
+    Pins(String),
+    /// Prints what to change in a stack file or in the spec of a database.
+    PermanentFix(String),
+    WriteStackFile(String),
+    Deploy,
+    Plan(String, Vec<Flag>),
+    Apply(String, Vec<Flag>),
+    /// Applies a saved plan.
+    ApplyFile(PathBuf),
+    Set(String, Vec<Flag>),
+    Rollback(String, Vec<Flag>),
+    /// Takes back a change. Its name is one word for a shell already.
+    Undo(String),
+    Redeploy(String, Vec<Flag>),
+    Scale(String, u64),
+    Wait(String, Vec<Flag>),
+    /// Takes over the unfinished change with this name.
+    Resume(String, Vec<Flag>),
+    /// Finishes the update of a service that Docker has paused.
+    FinishUpdate(String),
+    PauseNode(String),
+    ActivateNode(String),
+    DemoteNode(String),
+    /// With the labels as `KEY=VALUE`.
+    LabelNode(String, Vec<String>),
+    Releases(Option<String>),
+    EnableReleases,
+    DisableReleases,
+    DropReleases,
+    CheckJournal,
+    ShowJournalRepair,
+    RepairJournal,
+    ExplainFindings,
+    CheckConfig,
+    Replay(PathBuf),
+    /// Logs in to a registry.
+    Login(String),
+    /// The command that was typed, with one more option.
+    With(Flag),
+    /// A whole command line: one that only Docker has, or one that was stored.
+    Line(String),
+}
+
+/// An option of a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Flag {
+    AcceptDrift,
+    Allow(String),
+    ConstraintAdd(String),
+    ConstraintRemove(String),
+    Continue,
+    Drift,
+    EnvAdd,
+    Keep,
+    LastDeploy,
+    LimitCpu,
+    LimitMemory,
+    Newest,
+    Order,
+
+    Pin(String),
+    Prune,
+    RegistryAuth,
+    Release(u64),
+    RollBack,
+    SendCredentials,
+    Settle(u64),
+    Step,
+    StopFirst,
+    To(String),
+    /// Clears the pin of the target itself, and acknowledges that.
+    Unpin,
+    Unverified,
+    UpdatePatch,
+    ViaControlPlane,
+    ViaDirect,
+    WholeDeploy,
+    WithAll,
+    Without(String),
+}
+
+impl Command {
+    pub fn rollback(target: &str) -> Self {
+        Self::Rollback(target.to_owned(), Vec::new())
+    }
+
+    pub fn restore(target: &str, release: u64) -> Self {
+        Self::Rollback(target.to_owned(), vec![Flag::Release(release)])
+    }
+
+    pub fn activate_a_node() -> Self {
+        Self::ActivateNode("NODE".to_owned())
+    }
+
+    /// Returns the command line without a cluster, as it is stored.
+    pub fn line(&self) -> String {
+        let (verb, target, flags): (&str, Option<&String>, &[Flag]) = match self {
+            Self::Status(target) => ("status", target.as_ref(), &[]),
+            Self::Nodes => ("status --verbose", None, &[]),
+            Self::AskPatroni => ("status --ask", None, &[]),
+            Self::Why(target) | Self::WhyPending(target) => ("why", Some(target), &[]),
+            Self::MeasureNodes(target) => return format!("pinnace why {} --all-nodes", quoted(target)),
+            Self::Top => ("top --all-nodes", None, &[]),
+            Self::Logs(target) => ("logs", Some(target), &[]),
+            Self::History(target) => ("history", target.as_ref(), &[]),
+            Self::Revisions(service) => ("history", Some(service), &[]),
+            Self::Report => ("report --json", None, &[]),
+            Self::Record => ("record", None, &[]),
+            Self::Outdated => ("outdated", None, &[]),
+            Self::Inspect(image) => ("inspect", Some(image), &[]),
+            Self::Check(target) => ("check", Some(target), &[]),
+            Self::Pins(target) => ("pins", Some(target), &[]),
+            Self::PermanentFix(target) => return format!("pinnace pins {} --permanent", quoted(target)),
+            Self::WriteStackFile(stack) => return format!("pinnace pins {} --write FILE", quoted(stack)),
+            Self::Deploy => ("deploy STACK -f FILE", None, &[]),
+            Self::Plan(target, flags) => ("plan", Some(target), flags),
+            Self::Apply(target, flags) => ("apply", Some(target), flags),
+            Self::ApplyFile(file) => return format!("pinnace apply {}", quoted_path(file)),
+            Self::Set(service, flags) => ("set", Some(service), flags),
+            Self::Rollback(target, flags) => ("rollback", Some(target), flags),
+            Self::Undo(change) => return format!("pinnace rollback {change}"),
+            Self::Redeploy(target, flags) => ("redeploy", Some(target), flags),
+            Self::Scale(service, count) => return format!("pinnace scale {}={count}", quoted(service)),
+            Self::Wait(target, flags) => ("wait", Some(target), flags),
+            Self::Resume(change, flags) => (&format!("resume {change}"), None, flags),
+            Self::FinishUpdate(service) => ("resume", Some(service), &[Flag::Continue]),
+            Self::PauseNode(node) => ("node pause", Some(node), &[]),
+            Self::ActivateNode(node) => ("node activate", Some(node), &[]),
+            Self::DemoteNode(node) => ("node demote", Some(node), &[]),
+            Self::LabelNode(node, labels) => {
+                let labels: Vec<String> = labels.iter().map(|label| quoted(label)).collect();
+                return format!("pinnace node label {} {}", quoted(node), labels.join(" "));
+            }
+            Self::Releases(group) => ("releases", group.as_ref(), &[]),
+            Self::EnableReleases => ("releases enable", None, &[]),
+            Self::DisableReleases => ("releases disable --ack", None, &[]),
+            Self::DropReleases => ("releases drop GROUP NUMBER --ack", None, &[]),
+            Self::CheckJournal => ("journal check", None, &[]),
+            Self::ShowJournalRepair => ("journal repair", None, &[]),
+            Self::RepairJournal => ("journal repair --yes", None, &[]),
+            Self::ExplainFindings => ("check --explain all", None, &[]),
+            Self::CheckConfig => ("config check", None, &[]),
+            Self::Replay(file) => return format!("pinnace replay {}", quoted_path(file)),
+            Self::Login(host) => return format!("docker login {}", quoted(host)),
+            Self::With(flag) => return flag.to_string(),
+            Self::Line(line) => return line.clone(),
+        };
+
+        let mut words = vec![format!("pinnace {verb}")];
+        words.extend(target.map(|name| quoted(name)));
+        words.extend(flags.iter().map(ToString::to_string));
+        words.join(" ")
+    }
+}
+
+/// In a sentence, a command stands in backquotes.
+impl fmt::Display for Command {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "`{}`", self.line())
+    }
+}
+
+impl fmt::Display for Flag {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self {
+            Self::AcceptDrift => "--drift=accept",
+            Self::Allow(code) => return write!(out, "--allow {code}"),
+            Self::ConstraintAdd(rule) => return write!(out, "--constraint-add {}", quoted(rule)),
+            Self::ConstraintRemove(rule) => return write!(out, "--constraint-rm {}", quoted(rule)),
+            Self::Continue => "--continue",
+            Self::Drift => "--drift",
+            Self::EnvAdd => "--env-add NAME=VALUE",
+            Self::Keep => "--keep",
+            Self::LastDeploy => "--last-deploy",
+            Self::LimitCpu => "--limit-cpu CPUS",
+            Self::LimitMemory => "--limit-memory SIZE",
+            Self::Newest => "--newest",
+            Self::Order => "--order",
+
+            Self::Pin(image) => return write!(out, "--pin {}", quoted(image)),
+            Self::Prune => "--prune",
+            Self::RegistryAuth => "--with-registry-auth",
+            Self::Release(number) => return write!(out, "--release {number}"),
+            Self::RollBack => "--roll-back",
+            Self::SendCredentials => "--send-credentials",
+            Self::Settle(seconds) => return write!(out, "--settle {seconds}"),
+            Self::Step => "--step",
+            Self::StopFirst => "--stop-first",
+            Self::To(target) => return write!(out, "--to {}", quoted(target)),
+            Self::Unpin => "--unpin . --ack",
+            Self::Unverified => "--unverified",
+            Self::UpdatePatch => "--update patch",
+            Self::ViaControlPlane => "--via control-plane",
+            Self::ViaDirect => "--via direct",
+            Self::WholeDeploy => "--whole-deploy",
+            Self::WithAll => "--with all",
+            Self::Without(part) => return write!(out, "--without {}", quoted(part)),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_quoted_for_a_shell() {
+        assert_eq!(Command::Undo(crate::swarm::id::change_name("a b", 3)).line(), "pinnace rollback 'a b'#3");
+        assert_eq!(Command::Why("$(x)".into()).to_string(), "`pinnace why '$(x)'`");
+    }
+}

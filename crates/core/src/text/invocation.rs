@@ -1,0 +1,137 @@
+//! Makes a printed command work when it is copied: it gets the cluster that the operator named.
+
+use std::collections::BTreeMap;
+
+use super::hint::{Hint, HintPiece};
+use super::sanitize::quoted;
+
+/// The verbs that reach no swarm.
+const LOCAL_VERBS: [&str; 7] = ["completions", "config", "demo", "keys", "man", "replay", "sim"];
+
+/// What Docker's commands name first if they act on a swarm, and not on the machine where they run.
+const SWARM_OBJECTS: [&str; 6] = ["config", "network", "node", "secret", "service", "stack"];
+
+/// What a printed command has to repeat of the one that was typed, so that it works when it is copied.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Invocation {
+    /// The options that chose the cluster and its journal.
+    pub options: Vec<String>,
+    /// The option with which Docker reaches the same cluster.
+    pub docker_option: Option<String>,
+    /// The options that the typed verb lacks, each with a verb that has it.
+    pub foreign_flags: BTreeMap<String, String>,
+}
+
+impl Invocation {
+    /// Names a cluster by its address, or by the name of its context.
+    pub fn of_cluster(name: &str) -> Self {
+        Self::with_option(if name.contains("://") { "--host" } else { "--context" }, name)
+    }
+
+    pub fn with_option(flag: &str, cluster: &str) -> Self {
+        let option = format!("{flag} {}", quoted(cluster));
+        Self { options: vec![option.clone()], docker_option: Some(option), ..Self::default() }
+    }
+
+    /// Repeats that the journal is on this machine.
+    pub fn use_local_journal(&mut self) {
+        let option = "--journal disk".to_owned();
+        if !self.options.contains(&option) {
+            self.options.push(option);
+        }
+    }
+
+    /// Adds the cluster to a command line that acts on one.
+    pub fn complete(&self, line: &str) -> String {
+        let words: Vec<&str> = line.split(' ').collect();
+        match (&words[..], &self.docker_option) {
+            (["pinnace", verb, ..], _) if !self.options.is_empty() => {
+                let is_local = LOCAL_VERBS.contains(verb) || words.contains(&"--explain") || line.ends_with("--help");
+                let is_complete =
+                    words.iter().any(|word| ["--host", "--context"].contains(word)) || line.ends_with("--journal disk");
+                if is_local || is_complete || verb.starts_with('-') {
+                    return line.to_owned();
+                }
+                format!("{line} {}", self.options.join(" "))
+            }
+            // Without an argument, a sentence only speaks of the command.
+            (["docker", object, "ls"] | ["docker", object, _, _, ..], Some(option))
+                if SWARM_OBJECTS.contains(object) =>
+            {
+                format!("docker {option} {}", words[1..].join(" "))
+            }
+            _ => line.to_owned(),
+        }
+    }
+
+    /// Completes the commands that a sentence has in backquotes.
+    pub fn sentence(&self, text: &str) -> String {
+        let mut completed = String::new();
+        let mut rest = text;
+        while let Some((before, after)) = rest.split_once('`')
+            && let Some((line, after)) = after.split_once('`')
+        {
+            completed.extend([before, "`", &self.complete(line), "`"]);
+            rest = after;
+        }
+        completed + rest
+    }
+
+    /// Returns the text of a hint. After an option that the typed verb lacks, it names a verb that has it.
+    pub fn place_flags(&self, hint: &Hint) -> String {
+        let mut text = String::new();
+        for piece in hint.pieces() {
+            match piece {
+                HintPiece::Text(words) => text += &words,
+                HintPiece::Command(command) => {
+                    text += &command.to_string();
+                    let line = command.line();
+                    if let Some(verb) = line.split([' ', '=']).next().and_then(|flag| self.foreign_flags.get(flag)) {
+                        text.extend([" (an option of `", verb, "`)"]);
+                    }
+                }
+            }
+        }
+        text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::text::command::Flag;
+
+    #[test]
+    fn a_command_gets_the_cluster_if_it_acts_on_one() {
+        let mut typed = Invocation::of_cluster("prod");
+        typed.use_local_journal();
+        for (line, expected) in [
+            ("pinnace history", "pinnace history --context prod --journal disk"),
+            ("pinnace journal repair --yes", "pinnace journal repair --yes --context prod --journal disk"),
+            ("docker service rm web", "docker --context prod service rm web"),
+            ("docker node ls", "docker --context prod node ls"),
+            ("pinnace config check", ""),
+            ("pinnace history --context other", ""),
+            ("pinnace check --explain all", ""),
+            ("pinnace rollback --help", ""),
+            ("pinnace --record FILE", ""),
+            ("docker stack deploy", ""),
+            ("docker login ghcr.io", ""),
+            ("docker volume rm data", ""),
+            ("--unverified", ""),
+        ] {
+            assert_eq!(typed.complete(line), if expected.is_empty() { line } else { expected });
+            assert_eq!(Invocation::default().complete(line), line);
+        }
+        let at_host = Invocation::of_cluster("ssh://ops@mgr-1");
+        assert_eq!(at_host.sentence("`pinnace status` or ` this"), "`pinnace status --host ssh://ops@mgr-1` or ` this");
+    }
+
+    #[test]
+    fn an_option_that_the_verb_lacks_names_its_verb() {
+        let foreign_flags = [("--unverified".to_owned(), "apply".to_owned())].into();
+        let typed = Invocation { foreign_flags, ..Invocation::default() };
+        let hint = "use " + Flag::Unverified + " or " + Flag::Allow("no-tag".into());
+        assert_eq!(typed.place_flags(&hint), "use `--unverified` (an option of `apply`) or `--allow no-tag`");
+    }
+}

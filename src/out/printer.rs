@@ -1,0 +1,162 @@
+//! Prints what a verb says. Every command in it gets the options with which the verb reached its cluster.
+
+use std::sync::Arc;
+
+use pinnace_core::finding::Finding;
+use pinnace_core::report::inspect::Section;
+use pinnace_core::text::invocation::Invocation;
+use pinnace_core::text::passwords::without_logins;
+use pinnace_core::text::sanitize;
+use pinnace_core::time::Time;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{Document, Fit, Out, Stream, Table, Text, Tone, standard_output};
+
+#[derive(Clone, Debug, Default)]
+pub struct Printer {
+    pub out: Out,
+    pub invocation: Arc<Invocation>,
+}
+
+impl std::ops::Deref for Printer {
+    type Target = Out;
+
+    fn deref(&self) -> &Out {
+        &self.out
+    }
+}
+
+impl From<Out> for Printer {
+    fn from(out: Out) -> Self {
+        Self { out, invocation: Arc::default() }
+    }
+}
+
+impl Printer {
+    pub fn invocation_mut(&mut self) -> &mut Invocation {
+        Arc::make_mut(&mut self.invocation)
+    }
+
+    /// Like [`Out::stream_line`], but a terminal gets a paragraph in place of the line.
+    pub fn stream_entry(&self, at: Option<Time>, line: &str, lead: Text, text: Text) -> bool {
+        if self.medium(Stream::Output).columns.is_none() {
+            return self.stream_line(at, line);
+        }
+        self.compose(Stream::Output, |document| document.paragraph(lead, text));
+        standard_output::is_open()
+    }
+
+    pub fn print_to(&self, stream: Stream, document: &Document) {
+        let medium = self.medium(stream);
+        let lines = document.completed(&self.invocation).lines(medium.columns);
+        let text: String = lines.iter().map(|line| line.render(medium.has_colour) + "\n").collect();
+        if !text.is_empty() {
+            self.out.write(stream, &text);
+        }
+    }
+
+    pub fn print(&self, document: &Document) {
+        self.print_to(Stream::Output, document);
+    }
+
+    fn compose(&self, stream: Stream, add: impl FnOnce(&mut Document)) {
+        let mut document = Document::default();
+        add(&mut document);
+        self.print_to(stream, &document);
+    }
+
+    pub fn say(&self, text: &str) {
+        self.compose(Stream::Output, |document| document.say(text));
+    }
+
+    /// Says that all is well, or that something was done.
+    pub fn success(&self, text: &str) {
+        self.compose(Stream::Output, |document| document.paragraph(Tone::Good.of("✓ "), Tone::Plain.prose(text)));
+    }
+
+    /// Says something beside the result, on the error stream.
+    pub fn remark(&self, text: &str) {
+        self.compose(Stream::Error, |document| document.say(text));
+    }
+
+    /// The hint may be empty.
+    pub fn warn(&self, message: &str, hint: &str) {
+        self.compose(Stream::Error, |document| document.warning(message));
+        self.hint(hint);
+    }
+
+    pub fn hint(&self, text: &str) {
+        self.compose(Stream::Error, |document| document.hint(0, text));
+    }
+
+    /// Prints an error message and its hint to the error stream, and logs them. They may quote any argument.
+    pub fn failure(&self, message: &str, hint: &str) {
+        let message = &without_logins(message);
+        let hint = &without_logins(hint);
+        tracing::error!("{message}; hint: {hint}");
+        self.compose(Stream::Error, |document| document.error(message));
+        self.hint(hint);
+    }
+
+    pub fn print_table(&self, table: Table) {
+        self.compose(Stream::Output, |document| document.table(table));
+    }
+
+    /// Prints a value as JSON, with all control and format characters escaped.
+    pub fn json(&self, value: &impl Serialize) {
+        match serde_json::to_string_pretty(value) {
+            Ok(text) => self.line(&sanitize::json(&self.completed(&text))),
+            Err(error) => self.failure(&format!("cannot write JSON: {error}"), ""),
+        }
+    }
+
+    /// Prints rows in columns, without headings.
+    pub fn table(&self, rows: &[Vec<String>]) {
+        let mut columns = vec![("", Fit::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
+        columns.push(("", Fit::Wrap));
+        let mut table = Table::new(0, &columns);
+        for row in rows {
+            table.row(row);
+        }
+        self.print_table(table);
+    }
+
+    /// Prints findings in their order, each with its hint.
+    pub fn findings(&self, findings: &[Finding]) {
+        self.compose(Stream::Output, |document| {
+            for finding in findings {
+                document.finding(
+                    0,
+                    &Finding { hint: self.invocation.place_flags(&finding.hint).into(), ..finding.clone() },
+                );
+            }
+        });
+    }
+
+    /// Prints sections, each with a title and two columns.
+    pub fn sections(&self, sections: &[Section]) {
+        self.compose(Stream::Output, |document| sections.iter().for_each(|section| document.section(section)));
+    }
+
+    /// Completes the hints and commands in indented JSON. Line by line, keys keep their order.
+    fn completed(&self, json: &str) -> String {
+        let mut lines = Vec::new();
+
+        for line in json.lines() {
+            let (key, value) = line.split_once(": ").unwrap_or_default();
+            let value = value.trim_end_matches(',');
+            let text = || serde_json::from_str::<String>(value).ok();
+            let completed = match key.trim_start() {
+                "\"hint\"" => text().map(|hint| self.invocation.sentence(&hint)),
+                "\"command\"" => text().map(|command| self.invocation.complete(&command)),
+                _ => None,
+            };
+            lines.push(match completed {
+                Some(text) => format!("{key}: {}{}", Value::from(text), if line.ends_with(',') { "," } else { "" }),
+                None => line.to_owned(),
+            });
+        }
+        lines.join("\n")
+    }
+}

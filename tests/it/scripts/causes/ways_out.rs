@@ -1,0 +1,115 @@
+//! An update that Docker has paused can be finished, and an expired login renewed.
+
+use super::console::{open, wait_for_footer};
+use super::*;
+
+const WORLD: &str = r#"
+settled = "2d"
+node = [{ name = "node-1", manager = true }, { name = "node-2", manager = true }, { name = "node-3", manager = true }]
+registry = [{ name = "r.example:5000", insecure = true }, { name = "login.example", user = "ops", password = "secret" }]
+image = [
+    { ref = "r.example:5000/app:1" },
+    { ref = "r.example:5000/app:2" },
+    { ref = "r.example:5000/app:3", behaviour = "exit-after:2:1" },
+    { ref = "login.example/app:1" },
+]
+service = [{ name = "s_api", stack = "s", image = "r.example:5000/app:1", pinned = true, replicas = 3 }]
+"#;
+
+/// The registry is away for the first new task, which pauses the update. A later one stays up.
+async fn paused_by_an_outage() -> Incident {
+    let mut incident = Incident::of(WORLD);
+    incident.deploy("s_api", "2");
+    for (how, seconds) in [(Misbehaviour::Down, 40), (Misbehaviour::Fine, 300)] {
+        incident.swarm.fault(Fault::Registry { host: HUB.to_owned(), how, seconds: 0.0 });
+        pass(seconds).await;
+    }
+    assert_eq!(images(&incident).await.iter().filter(|tag| *tag == "1").count(), 2);
+    incident
+}
+
+async fn images(incident: &Incident) -> Vec<String> {
+    let tasks = incident.swarm.tasks(&["s_api"]).await;
+    tasks
+        .into_iter()
+        .map(|(.., image)| image.split('@').next().unwrap().rsplit(':').next().unwrap().to_owned())
+        .collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paused_update_whose_tasks_have_recovered_is_finished() {
+    let incident = paused_by_an_outage().await;
+    let operator = incident.swarm.at("node-1");
+    assert_eq!(diagnosis(&operator, "s_api").await["next"]["command"], "pinnace resume s_api --continue");
+    let choices = operator.run(&["resume", "s_api"]).await.exit(3);
+    assert!(operator.writes().is_empty());
+
+    let before = incident.swarm.spec("s_api").await;
+    let said = operator.run(&["resume", "s_api", "--continue"]).await.exit(0);
+    insta::assert_snapshot!(choices.out + &said.out);
+    assert_eq!((images(&incident).await, incident.swarm.spec("s_api").await), (vec!["2".to_owned(); 3], before));
+    operator.run(&["status"]).await.exit(0);
+    operator.run(&["rollback", "s_api", "--ack"]).await.exit(0);
+    assert_eq!(images(&incident).await, ["1"; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_finishes_it_with_a_key() {
+    let incident = paused_by_an_outage().await;
+    let (_operator, mut desk) = open(&incident, "paused").await;
+    wait_for_footer(&mut desk, "U finish update").await;
+    desk.press("U");
+    desk.wait("the plan", 10, |text| text.contains("Finish the update") && text.contains("preview")).await;
+    desk.press("a");
+    desk.wait("the outcome", 600, |text| text.contains("Done.")).await;
+    assert_eq!(images(&incident).await, ["2"; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paused_update_whose_tasks_still_crash_is_not_finished_without_asking() {
+    let mut incident = Incident::of(WORLD);
+    incident.deploy("s_api", "3");
+    pass(300).await;
+    let operator = incident.swarm.at("node-1");
+    assert_eq!(diagnosis(&operator, "s_api").await["next"]["command"], "pinnace rollback s_api");
+    assert!(operator.run(&["resume", "s_api", "--continue"]).await.exit(3).has("not known to stay up"));
+    assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_login_is_renewed_without_a_restart() {
+    let swarm = Swarm::of(&WORLD.replace(r#"image = "r.example:5000/app:1""#, r#"image = "login.example/app:1""#));
+    let mut operator = swarm.at("node-1");
+    let renew = ["set", "s_api", "--send-credentials"];
+    assert!(operator.run(&renew).await.exit(1).err.contains("`docker login login.example`"));
+
+    // That is `ops:secret`.
+    let logins = CredentialStore::new(None, Some(r#"{"auths":{"login.example":{"auth":"b3BzOnNlY3JldA=="}}}"#));
+    operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&swarm.sim), logins);
+    let before = (swarm.tasks(&["s_api"]).await, swarm.spec("s_api").await);
+    operator.run(&renew).await.exit(0);
+    pass(60).await;
+    assert_eq!(before.0.len(), 3);
+    assert_eq!((swarm.tasks(&["s_api"]).await, swarm.spec("s_api").await), before);
+    let updates: Vec<String> =
+        operator.writes().into_iter().filter(|call| call.service().is_some()).map(|call| call.auth).collect();
+    assert_eq!(updates, ["spec, sent"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_remedy_for_an_update_that_fits_no_node_undoes_it() {
+    for edit in [
+        json!({ "Placement": { "Constraints": ["node.hostname==nowhere"] } }),
+        json!({ "Resources": { "Reservations": { "MemoryBytes": 1_u64 << 50 } } }),
+    ] {
+        let mut incident = Incident::of(WORLD);
+        incident.edit_task("s_api", &edit);
+        pass(120).await;
+        let operator = incident.swarm.at("node-1");
+        let why = operator.run(&["why", "s_api", "--json"]).await.exit(1).json();
+        assert_eq!(why["services"][0]["remedies"][0]["command"], "pinnace rollback s_api --last-deploy", "{why:#}");
+        operator.run(&["rollback", "s_api", "--last-deploy"]).await.exit(0);
+        assert_eq!(images(&incident).await, ["1"; 3]);
+        operator.run(&["why", "s_api"]).await.exit(0);
+    }
+}

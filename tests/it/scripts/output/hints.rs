@@ -1,0 +1,112 @@
+//! What holds for every hint that a test makes a verb print.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use pinnace::cli::{Exit, Out, TestContext, check_arguments, run_on};
+
+/// The verbs that reach no swarm.
+const LOCAL: [&str; 5] = ["config", "keys", "demo", "replay", "completions"];
+
+/// Checks that each command parses and names the `cluster`, and that each option in a hint is one of the typed verb.
+pub(crate) fn check(typed: &[&str], text: &str, cluster: Option<&str>) {
+    for command in commands(text) {
+        let words = shell_words(&command);
+        let words: Vec<&str> = words.iter().map(|word| sample_for(word)).collect();
+        assert_eq!(check_arguments(&words), Ok(()), "`{command}` in:\n{text}");
+
+        let is_local = LOCAL.contains(&words[1]) || words.contains(&"--explain") || words.contains(&"--help");
+        let named = words.windows(2).find(|pair| pair[0] == "--context").map(|pair| pair[1]);
+        assert!(is_local || named == cluster, "`{command}` should be for the cluster {cluster:?}, in:\n{text}");
+    }
+
+    let has_subverb = matches!(typed, ["node" | "journal", ..] | ["releases", "enable" | "disable" | "drop", ..]);
+    let verb: Vec<&str> = typed.iter().copied().take(if has_subverb { 2 } else { 1 }).collect();
+    for hint in text.lines().filter(|line| line.trim_start().starts_with("hint:") && !line.contains("`docker ")) {
+        let pieces: Vec<&str> = hint.split('`').collect();
+        for pair in pieces[1..].chunks_exact(2).filter(|pair| pair[0].starts_with("--")) {
+            let flag = pair[0].split([' ', '=']).next().unwrap();
+            let error = check_arguments(&[&["pinnace"], &verb[..], &[flag]].concat()).err().unwrap_or_default();
+            let is_lacking = error.contains(&format!("unexpected argument '{flag}'"));
+            assert!(
+                !is_lacking || pair[1].is_empty() || pair[1].starts_with(" (an"),
+                "{typed:?} has no `{flag}`: {hint}"
+            );
+        }
+    }
+}
+
+/// Runs each command that leaves nothing to fill in, without changing the swarm. None may be refused for its form or its names.
+pub(crate) async fn follow(given: &TestContext, text: &str) {
+    for command in BTreeSet::from_iter(commands(text)) {
+        let words = shell_words(&command);
+        // A wait would let the time of the test pass.
+        if words.iter().any(|word| sample_for(word) != word)
+            || words[1] == "wait"
+            || command.ends_with("--help")
+            || LOCAL.contains(&words[1].as_str())
+        {
+            continue;
+        }
+        let words: Vec<&str> = words.iter().map(String::as_str).chain(["--read-only"]).collect();
+        let kept = Arc::default();
+        let exit = Box::pin(run_on(&words, Out::Kept(Arc::clone(&kept)), given.clone())).await;
+        assert_ne!(exit, Exit::Usage, "`{command}`: {:?}, after:\n{text}", kept.lock().unwrap());
+    }
+}
+
+/// Finds the commands of pinnace in backquotes, and those that are a line or a JSON field of their own. A terminal continues them after a backslash.
+fn commands(text: &str) -> Vec<String> {
+    let joined = regex::Regex::new(r" \\\n *").unwrap().replace_all(text, " ");
+    let mut found = Vec::new();
+    for line in joined.lines().map(str::trim) {
+        let whole = line.strip_prefix(r#""command": ""#).map_or(line, |value| value.trim_end_matches(['"', ',']));
+        let pieces = line.split('`').skip(1).step_by(2).chain([whole]);
+        let is_command = |piece: &&str| piece.strip_prefix("pinnace ").is_some_and(is_verb_first);
+        found.extend(pieces.filter(is_command).flat_map(|piece| piece.split(" && ")).map(str::to_owned));
+    }
+    found
+}
+
+/// Tells a command from a sentence about pinnace.
+fn is_verb_first(words: &str) -> bool {
+    let verb = words.split(' ').next().unwrap_or_default();
+    !verb.starts_with('-') && check_arguments(&["pinnace", verb, "--help"]).is_ok()
+}
+
+/// A word in capitals stands for a value.
+fn sample_for(word: &str) -> &str {
+    match word.rsplit('=').next().unwrap_or(word) {
+        "VALUE" => "A=1",
+        "SIZE" => "512M",
+        name if name.len() > 1 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b':') => "1",
+        _ => word,
+    }
+}
+
+fn shell_words(command: &str) -> Vec<String> {
+    let mut is_quoted = false;
+    let words = command.split(|letter| {
+        is_quoted ^= letter == '\'';
+        letter == ' ' && !is_quoted
+    });
+    words.filter(|word| !word.is_empty()).map(|word| word.replace('\'', "")).collect()
+}
+
+#[test]
+#[should_panic(expected = "--no-such-flag")]
+fn a_hint_that_does_not_parse_is_noticed() {
+    check(&["status"], "hint: `pinnace rollback shop --no-such-flag` helps", None);
+}
+
+#[test]
+#[should_panic(expected = "should be for the cluster")]
+fn a_hint_without_its_cluster_is_noticed() {
+    check(&["status"], "hint: `pinnace journal repair --yes` helps", Some("prod"));
+}
+
+#[test]
+#[should_panic(expected = "has no `--unverified`")]
+fn an_option_of_another_verb_is_noticed() {
+    check(&["check", "shop"], "hint: use `--unverified` to continue", None);
+}
