@@ -292,7 +292,7 @@ pub struct RollbackArgs {
     /// Also roll back the healthy services of the group that were deployed with the failing ones
     #[arg(long, conflicts_with = "to")]
     pub whole_deploy: bool,
-    /// Undo all of the last deploy of a healthy service or stack, as the console does: also variables, ports and labels
+    /// Undo all of the last deploy of a healthy service or stack: also variables, ports and labels
     #[arg(long, conflicts_with_all = ["to", "image_only", "release", "prune"])]
     pub last_deploy: bool,
 }
@@ -417,7 +417,7 @@ pub enum Verb {
     /// Show what is wrong with a service or a node, the likely cause, and the next step
     #[command(after_help = help::WHY)]
     Why {
-        /// GROUP, GROUP/SERVICE, or the name of a service; for a group, explains its failing services. Also takes a node
+        /// A service, a stack or a database; also STACK/SERVICE. Also takes a node
         target: String,
         /// Also measure disks, and the tasks of other nodes, with a temporary service
         #[arg(long)]
@@ -532,9 +532,9 @@ pub enum Verb {
     /// Roll back to what worked before
     #[command(after_help = help::ROLLBACK)]
     Rollback {
-        /// GROUP, GROUP/SERVICE, or the name of a service
+        /// A service, a stack or a database; also STACK/SERVICE
         target: String,
-        /// Roll back to the state before this change, to this revision, or to this image alone: its text, tag or digest
+        /// Roll back to the state before this change, to this revision, or to this image alone, by its tag or digest
         #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
         to: Option<String>,
         /// Restore this release, with the services that were removed since; `pinnace releases` lists the numbers
@@ -556,7 +556,7 @@ pub enum Verb {
     /// Restart tasks with the same image and settings
     #[command(after_help = help::REDEPLOY)]
     Redeploy {
-        /// GROUP, GROUP/SERVICE, or the name of a service
+        /// A service, a stack or a database; also STACK/SERVICE
         target: String,
         /// Use the digest that the tag names now, instead of the running one
         #[arg(long)]
@@ -803,7 +803,7 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = help::LOGS)]
 pub struct LogsArgs {
-    /// GROUP, GROUP/SERVICE, the name of a service, or SERVICE.SLOT for the tasks of one slot
+    /// A service, a stack or a database; also STACK/SERVICE, or SERVICE.SLOT for the tasks of one slot
     pub target: String,
     /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; default: the last lines of each task
     #[arg(long, value_name = "TIME")]

@@ -171,10 +171,15 @@ impl EffectRunner {
             Effect::ProposeHotfix { cluster, service, edits } => {
                 // The answer to an edit that was cancelled must not pass for that of this one.
                 stop(&mut self.proposing);
-                let Some(docker) = self.docker(cluster) else { return };
+                let Some(remote) = self.clusters.get(&cluster).map(|task| task.watch.cluster.clone()) else { return };
                 self.proposing = Some(self.handle.spawn(async move {
-                    let proposed = docker.propose_hotfix(&service, &edits).await;
-                    let result = proposed.map(Arc::new).map_err(|fault| fault.to_string());
+                    let proposing = async {
+                        let mut proposal =
+                            remote.docker.propose_hotfix(&service, &edits).await.map_err(|fault| fault.to_string())?;
+                        remote.add_logins(&mut proposal, &edits).await.map_err(|problem| problem.why)?;
+                        Ok(Arc::new(proposal))
+                    };
+                    let result = proposing.await;
                     inbox.send(Msg::HotfixProposed { service, result });
                 }));
             }

@@ -7,14 +7,19 @@ use pinnace_core::text::command::Command;
 use crate::cluster::Cluster;
 use crate::docker::NotRestorable;
 use pinnace_core::image::registry::LookupError;
+use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::plan::Hotfix;
 use pinnace_core::text::problem::Problem;
 
 impl Cluster {
-    /// Gives the services of a hotfix the operator's login.
+    /// Gives the service of a hotfix the operator's login, if the edits ask for that.
     ///
     /// # Errors
-    /// If there is none for the registry of one of them.
-    pub async fn add_logins(&self, proposal: &mut Proposal) -> Result<(), Problem> {
+    /// If there is none for its registry, or the registry refuses it.
+    pub async fn add_logins(&self, proposal: &mut Proposal, edits: &[Hotfix]) -> Result<(), Problem> {
+        if !edits.contains(&Hotfix::SendLogin) {
+            return Ok(());
+        }
         for proposed in &mut proposal.services {
             let image = ImageRef::parse(proposed.after.image())
                 .map_err(|why| Problem::new(format!("its image names no registry: {why}"), ""))?;
@@ -28,7 +33,18 @@ impl Cluster {
                 let why = LookupError::from(error);
                 Problem::new(why.text(), why.hint(&image.host))
             })?;
-            self.docker.propose_login(&proposed.after.name, login.ok_or_else(missing)?);
+            let login = login.ok_or_else(missing)?;
+
+            let mut facts = Facts::default();
+            let wants = |facts: &Facts| {
+                let is_open = !facts.image(&image.text).answered();
+                is_open.then(|| FactQuery::Image(image.text.clone())).into_iter().collect()
+            };
+            self.learn_all(&mut facts, wants).await;
+            if let Some(why) = facts.image(&image.text).failed().filter(|why| why.concerns_login()) {
+                return Err(Problem::new(why.sentence(&image.host, "such image"), why.hint(&image.host)));
+            }
+            self.docker.propose_login(&proposed.after.name, login);
             proposed.has_login = true;
         }
         Ok(())

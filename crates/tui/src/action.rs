@@ -37,6 +37,7 @@ actions! {
     MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     FinishUpdate, "finish-update", "finish update", "Opens the plan that finishes an update which Docker has paused.";
+    SendLogin, "send-login", "send login", "Opens the plan that replaces the registry login of this service with yours.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Changes the replica count of this service; 0 stops it.";

@@ -109,7 +109,7 @@ impl std::fmt::Debug for VerifyArgs {
 #[command(override_usage = "pinnace set [OPTIONS] <SERVICE>")]
 #[command(group(ArgGroup::new("edit").required(true).multiple(true)))]
 pub struct SetArgs {
-    /// GROUP/SERVICE, or the name of a service
+    /// A service; also STACK/SERVICE
     pub service: String,
     /// Taken only to be refused without an echo: it is likely a value
     #[arg(hide = true)]
@@ -132,7 +132,7 @@ pub struct SetArgs {
     /// Remove a placement constraint; can be repeated
     #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
     pub constraint_rm: Vec<String>,
-    /// Replace the service's registry login with yours; by itself, this restarts no task
+    /// Replace the service's registry login with yours; tasks that are up to date keep running
     #[arg(long, group = "edit", alias = "with-registry-auth")]
     pub send_credentials: bool,
     #[command(flatten)]
@@ -169,7 +169,7 @@ impl ProposalArgs {
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct WaitArgs {
-    /// GROUP, GROUP/SERVICE, or the name of a service
+    /// A service, a stack or a database; also STACK/SERVICE
     pub target: String,
     /// Exit with 1 after this time
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_seconds)]

@@ -35,7 +35,8 @@ pub async fn run(
     session.cluster.learn_document(&group, &pins::read(&edited.text), &mut world, &mut facts).await?;
     edited.text = pinning::with_whole_commits(&group, edited.text, &world, &facts);
     let pins = pins::read(&edited.text).pins;
-    let checked = Checked { what: counted(pins.len(), "pin"), trust: Vec::new() };
+    let what = if pins.is_empty() { "running images".to_owned() } else { counted(pins.len(), "pin") };
+    let checked = Checked { what, trust: Vec::new() };
     warn_of_idle_rules(&session, &world, pins.values().filter_map(|pin| ImageRef::parse(pin).ok()).collect());
     let mut findings = findings(&session, &mut world, &mut facts, &group, edited).await?;
     let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));

@@ -17,6 +17,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
 use crate::out::{Document, Printer, Stream, Text, Tone};
+use pinnace_core::plan::ObjectStep;
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -161,6 +162,10 @@ impl ProgressPrinter<'_> {
                     return Vec::new();
                 };
                 let is_said = *state == StepState::Failed && progress.failure.is_some() && !self.is_verbose;
+                let is_resource = matches!(step.object(), Some(ObjectStep::Create { .. } | ObjectStep::Relabel { .. }));
+                if is_resource && *state != StepState::Failed && !self.is_verbose {
+                    return Vec::new();
+                }
                 if is_said || (*state == StepState::Updating && (step.watches_client() || progress.has_relapsed)) {
                     return Vec::new();
                 }
@@ -233,7 +238,7 @@ impl ProgressPrinter<'_> {
         }
         let mut lines: Vec<String> =
             waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
-        lines.extend(lines.is_empty().then(|| "waiting for the manager".to_owned()));
+        lines.extend(lines.is_empty().then(|| "waiting for Docker".to_owned()));
         for line in &lines {
             self.line(now, Text::from(line));
         }

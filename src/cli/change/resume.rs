@@ -71,6 +71,7 @@ pub async fn run(
         {
             usage(error.to_string(), error.hint())
         }
+        Ok(_) => usage(format!("`{change}` has no change to resume, and no paused update"), Hint::changes()),
         _ => usage(format!("unknown change `{change}`"), Hint::changes()),
     };
     let entry = found.or_else(of_target).cloned().ok_or_else(unknown)?;

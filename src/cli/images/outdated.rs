@@ -157,7 +157,7 @@ fn hints(session: &Session, rows: &[Outdated], world: &World) {
     let fixable = rows.iter().find(|row| row.best(Level::Patch).is_some());
     if let Some(service) = fixable.and_then(|row| world.services.get(&row.service)) {
         let plan = Command::Plan(GroupKey::of(service).to_string(), vec![Flag::UpdatePatch]);
-        out.hint(&(plan + " plans the fixes and the new builds of moved tags"));
+        out.hint(&(plan + " plans the patch versions, and new builds of the same tags"));
     }
     if let Some((row, offer)) = rows.iter().find_map(|row| Some((row, row.offer(Level::Commit)?))) {
         out.hint(&(Command::Plan(row.name.clone(), vec![Flag::Pin(offer.word())]) + " plans a later commit"));

@@ -30,6 +30,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
 use pinnace_core::diagnosis::cause;
+use pinnace_core::swarm::Availability;
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;
@@ -231,6 +232,9 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         }
         for (service, node) in &report.on_one_node {
             document.paragraph(Tone::Warning.of("  ! "), format!("{service}: all its running tasks are on {node}"));
+        }
+        if node.state == NodeState::Ready && node.availability != Availability::Active && diagnosis.is_none() {
+            document.hint(2, &(Command::ActivateNode(node.hostname.clone()) + " lets it take tasks again"));
         }
         if world.is_sampling() {
             document.gap();

@@ -31,6 +31,14 @@ pub(super) fn add(
         let name = entry.change().map(|change| change.ticket.name()).unwrap_or_default();
         let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
         let what = if is_in_full { entry.describe_in_full() } else { entry.describe() };
+        let details = entry.change().map(change);
+        // The summary of a deploy names only its services.
+        let is_deploy =
+            entry.change().and_then(|entry| entry.record.as_ref()).is_some_and(|record| record.plan.deploys_file());
+        let what = match details.as_ref().map(|details| &details.units[..]) {
+            Some([only]) if is_deploy && !session.is_verbose => format!("{what} ({})", difference(only, false)),
+            _ => what,
+        };
         let by = if entry.by().is_empty() { String::new() } else { format!(" · {}", entry.describe_author()) };
         table.row([
             when(session, entry.at()).into(),
@@ -38,8 +46,8 @@ pub(super) fn add(
             result(entry.outcome()),
             Text::from(what) + Tone::Quiet.of(by),
         ]);
-        if let Some(entry) = entry.change() {
-            add_details(&mut table, session, &change(entry), true);
+        if let Some(details) = &details {
+            add_details(&mut table, session, details, true);
         }
     }
     document.table(table);

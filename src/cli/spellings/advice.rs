@@ -12,7 +12,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     let cluster = typed_cluster(global, words);
     let (mut chosen, edits) = match meaning {
         Meaning::Advice(advice) => return cluster.sentence(advice),
-        Meaning::LeftToDocker => return docker_command(global, spelling, words),
+        Meaning::LeftToDocker => return docker_command(&cluster, global, spelling, words),
         Meaning::Shows(pattern) | Meaning::Runs(pattern) | Meaning::Writes(pattern) => (vec![(*pattern, "")], &[][..]),
         Meaning::Assigns(_) => (Vec::new(), &[][..]),
         Meaning::Updates(edits) => (Vec::new(), *edits),
@@ -83,10 +83,12 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
 }
 
 /// Repeats a command up to its first flag, whose value may be a password or a token.
-fn docker_command(global: &[&str], spelling: &str, words: &[&str]) -> String {
+fn docker_command(cluster: &Invocation, global: &[&str], spelling: &str, words: &[&str]) -> String {
     let names: Vec<String> = words.iter().take_while(|word| !word.starts_with('-')).map(|word| quoted(word)).collect();
-    let remark = if global.is_empty() && names.len() == words.len() { "" } else { " with your options" };
-    let line = format!("docker {spelling} {}", names.join(" "));
+    let is_whole = global.len() <= 2 * cluster.options.len() && names.len() == words.len();
+    let remark = if is_whole { "" } else { " with your options" };
+    let option = cluster.docker_option.as_ref().map(|option| format!("{option} ")).unwrap_or_default();
+    let line = format!("docker {option}{spelling} {}", names.join(" "));
     clean(&format!("run `{}`{remark}", line.trim_end()))
 }
 

@@ -2,6 +2,7 @@
 //! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
 
 use self::table::{APPLY_FILE, SCALE_REPLICAS, SET_SETTINGS};
+use self::table::{EARLIER_LOGS, SET_FLAGS};
 use std::ffi::OsString;
 
 use clap::Command;
@@ -25,7 +26,9 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
     let of_kubernetes = find_of_kubernetes(command, &words, typed);
     let names = of_kubernetes
-        .map(|(_, _, rest)| kubernetes::names(rest, |flag| flag == "--replicas" || any_takes_value(command, flag)))
+        .map(|(_, _, rest)| {
+            kubernetes::names(rest, |flag| ["--replicas", "--image"].contains(&flag) || any_takes_value(command, flag))
+        })
         .unwrap_or_default();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let found = match of_kubernetes {
@@ -86,6 +89,8 @@ fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]
         ["set", kind @ ("env" | "resources"), rest @ ..] if lacks_argument(command, line) || has_namespace(rest) => {
             Some((if *kind == "env" { "set env" } else { "set resources" }, &SET_SETTINGS, rest))
         }
+        ["set", rest @ ..] if has_flag(rest, &["--image"]) => Some(("set --image", &SET_FLAGS, rest)),
+        ["logs", rest @ ..] if has_flag(rest, &["--previous", "-p"]) => Some(("logs --previous", &EARLIER_LOGS, rest)),
         ["apply", rest @ ..] if has_flag(rest, &["-f", "--filename", "-k"]) => Some(("apply -f", &APPLY_FILE, rest)),
         ["scale", rest @ ..] if has_flag(rest, &["--replicas"]) => Some(("scale --replicas", &SCALE_REPLICAS, rest)),
         ["top", "node" | "nodes" | "pod" | "pods", rest @ ..] if surplus_word(command, line).is_some() => {

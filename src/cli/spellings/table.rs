@@ -44,7 +44,7 @@ const OF_NODE: &[Edit] = &[
 pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FILE`";
 
 const REMOVE: &str =
-    "use `docker service rm`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`";
+    "use `docker service rm SERVICE`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`";
 
 /// The first spelling that matches counts.
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
@@ -54,6 +54,8 @@ pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("apply @ --pin %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 
 pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy STACK -f FILE` deploys a stack file");
+pub(super) const EARLIER_LOGS: Meaning = Meaning::Advice("`pinnace logs SERVICE` has the lines of ended tasks too");
+pub(super) const SET_FLAGS: Meaning = Meaning::Updates(OF_SERVICE);
 pub(super) const SCALE_REPLICAS: Meaning = Meaning::Updates(&[("--replicas", "scale @=%")]);
 pub(super) const SET_SETTINGS: Meaning = Meaning::Advice(
     "`pinnace set SERVICE --env-add NAME=VALUE` changes a variable, and `pinnace set SERVICE --limit-memory SIZE` a limit",
@@ -95,8 +97,8 @@ pub(super) const OF_KUBECTL: Spellings = &[
         Meaning::Advice("`pinnace redeploy SERVICE` replaces the tasks of a service"),
     ),
     (&["delete"], Meaning::Advice(REMOVE)),
-    (&["cordon"], Meaning::Writes("node pause @")),
-    (&["uncordon"], Meaning::Writes("node activate @")),
+    (&["cordon", "node cordon"], Meaning::Writes("node pause @")),
+    (&["uncordon", "node uncordon"], Meaning::Writes("node activate @")),
 ];
 
 pub(super) const OF_DOCKER: Spellings = &[
@@ -146,7 +148,7 @@ pub(super) const OF_DOCKER: Spellings = &[
     ),
     (
         &["service inspect"],
-        Meaning::Advice("`docker service inspect` prints the spec; `pinnace why SERVICE` shows its state"),
+        Meaning::Advice("`docker service inspect SERVICE` prints the spec; `pinnace why SERVICE` shows its state"),
     ),
     (
         &["upgrade", "install"],

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::without_registry::docker;
 use crate::lab::{Group, Image, Lab, name, part, wait_for};
 
 #[test]
@@ -50,7 +51,9 @@ fn a_renewed_login_restarts_nothing_and_lets_another_node_pull() {
 
     let expired = lab.program(1);
     expired.login(&lab.auth_registry, "jo", "expired");
-    expired.run(&["set", service, "--send-credentials"]).exit(0);
+    expired.run(&["set", service, "--send-credentials"]).exit(1);
+    let config = expired.home().join(".docker");
+    docker(&lab, &format!("docker --config {} service update -d --with-registry-auth {service}", config.display()));
     let first = engine.running(service);
     program.run(&["scale", &format!("{service}=3"), "--on-failure", "stop", "--ack"]).exit(5);
     program.run(&["resume", service, "--keep"]);
@@ -61,6 +64,6 @@ fn a_renewed_login_restarts_nothing_and_lets_another_node_pull() {
     });
 
     program.run(&["set", service, "--send-credentials", "--settle", "0"]).exit(0);
-    wait_for("three tasks", 60, || (engine.running(service).len() == 3).then_some(()));
+    assert_eq!(engine.running(service).len(), 3);
     assert!(engine.running(service).contains(&first[0]), "its first task was replaced");
 }

@@ -67,7 +67,7 @@ fn drift_by_docker_service_update_is_flagged() {
     terminal.wait("the row without its mark", SOON, |text| text.contains("1 shown") && !text.contains("  drift "));
 }
 
-fn docker(lab: &Lab, line: &str) {
+pub(super) fn docker(lab: &Lab, line: &str) {
     let host = format!("unix://{}", lab.socket(1).display());
     let done = Command::new("sh").args(["-ec", line]).env("DOCKER_HOST", host).output().unwrap();
     assert!(done.status.success(), "{line}: {done:?}");

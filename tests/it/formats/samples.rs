@@ -338,3 +338,12 @@ fn a_deploy_keeps_its_site_its_early_removal_and_the_host_of_its_probe() {
     assert!(steps[0].rolls_out() && steps[2].verifies());
     assert_eq!(steps[1].probe().unwrap().host.as_deref(), Some("site.example"));
 }
+
+#[test]
+fn a_finished_update_keeps_its_step() {
+    let written = config(include_str!("../../journal/v9/finished.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (9, record.plan.id.clone()));
+    assert!(matches!(record.plan.steps[0].object(), Some(pinnace_core::plan::ObjectStep::Finish { .. })));
+}

@@ -74,7 +74,7 @@ impl EngineCopy {
     pub fn describe(&self) -> &str {
         match self {
             Self::Unknown => "",
-            Self::Gone => "no copy left: image only",
+            Self::Gone => "its settings are gone",
             Self::Kept(revision) | Self::Lost(revision) => &revision.difference,
         }
     }

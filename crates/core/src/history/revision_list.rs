@@ -89,7 +89,11 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
         fared: ImageRunOutcome::Ran(None),
         is_now: false,
         is_rolled_back: false,
-        copy: EngineCopy::Lost(ListedRevision { id, difference: "no copy left".to_owned(), has_other_parts: true }),
+        copy: EngineCopy::Lost(ListedRevision {
+            id,
+            difference: "its settings are gone".to_owned(),
+            has_other_parts: true,
+        }),
         ..of_image.clone()
     })
 }

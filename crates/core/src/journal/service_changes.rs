@@ -44,7 +44,7 @@ impl<'a> ServiceChange<'a> {
     }
 
     /// Returns whether the service had what the step wanted when the change ended.
-    pub fn left_result(&self) -> bool {
+    pub(crate) fn left_result(&self) -> bool {
         !matches!(self.state, StepState::Untouched | StepState::RolledBack | StepState::Superseded)
     }
 }

@@ -32,6 +32,7 @@ impl Plan {
         let names = join_names(&steps.iter().map(|step| &step.member).collect::<Vec<_>>(), 4);
         Some(clean(&match steps.first()?.rewrite() {
             Some(rewrite) if self.is_hotfix() => format!("set {} of {names}", PartChange::join(&rewrite.changes)),
+            None if self.is_hotfix() => format!("set the login of {names}"),
             _ if self.restored_release().is_some() => format!("restore {files}: {names}"),
             _ => format!("deploy {files}: {names}"),
         }))

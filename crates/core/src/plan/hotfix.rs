@@ -24,6 +24,8 @@ pub enum Hotfix {
     /// It replaces a constraint that demands another value for the same key.
     AddConstraint(String),
     RemoveConstraint(String),
+    /// The operator's login replaces the one that the service has.
+    SendLogin,
 }
 
 /// What hotfixes can edit in a service: the names of its variables, and its limits in their units.

@@ -2,6 +2,7 @@
 
 use crate::plan::{ObjectStep, Step, StepAction, StepKind, TaskImpact, WatchReason};
 use crate::swarm::{Service, member_of};
+use crate::timeline::Timeline;
 
 /// Creates the step that only waits until a service works.
 pub(crate) fn watch_step(service: &Service, reason: WatchReason) -> Step {
@@ -15,4 +16,17 @@ pub(crate) fn object_step(service: &Service, object: ObjectStep, effect: TaskImp
         effect,
         ..Step::new(&service.name, StepAction::Update, StepKind::Object(object))
     }
+}
+
+/// Counts what becomes of the running tasks when Docker continues an update.
+pub(crate) fn continued_update(timeline: &Timeline<'_>) -> TaskImpact {
+    let mut effect = TaskImpact::default();
+    for run in timeline.runs.iter().filter(|run| run.is_running()) {
+        if run.is_current {
+            effect.stays += 1;
+        } else {
+            effect.restarts += 1;
+        }
+    }
+    effect
 }

@@ -16,7 +16,9 @@ pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Dura
     if !step.only_watches() && look.waited < SLACK {
         return Convergence::Pending(Wait::MonitorPeriod);
     }
-    let grace = if step.watches_client() || !step.expects.needs.is_empty() { stuck } else { Duration::ZERO };
+    // The tasks that a login is to mend have failed before it.
+    let may_fail_first = step.watches_client() || !step.expects.needs.is_empty() || step.mends_by_login();
+    let grace = if may_fail_first { stuck } else { Duration::ZERO };
     let timeline = look.timeline();
     let health = timeline.health(DEFAULT_WAIT);
     let crash = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);

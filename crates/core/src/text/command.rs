@@ -116,7 +116,7 @@ impl Command {
         Self::Rollback(target.to_owned(), vec![Flag::Release(release)])
     }
 
-    pub fn activate_a_node() -> Self {
+    pub(crate) fn activate_a_node() -> Self {
         Self::ActivateNode("NODE".to_owned())
     }
 

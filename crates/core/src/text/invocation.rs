@@ -45,6 +45,7 @@ impl Invocation {
     pub fn complete(&self, line: &str) -> String {
         let words: Vec<&str> = line.split(' ').collect();
         match (&words[..], &self.docker_option) {
+            (["pinnace"], _) => [&[line.to_owned()], &self.options[..]].concat().join(" "),
             (["pinnace", verb, ..], _) if !self.options.is_empty() => {
                 let is_local = LOCAL_VERBS.contains(verb) || words.contains(&"--explain") || line.ends_with("--help");
                 let is_complete =
@@ -110,6 +111,7 @@ mod tests {
             ("pinnace journal repair --yes", "pinnace journal repair --yes --context prod --journal disk"),
             ("docker service rm web", "docker --context prod service rm web"),
             ("docker node ls", "docker --context prod node ls"),
+            ("pinnace", "pinnace --context prod --journal disk"),
             ("pinnace config check", ""),
             ("pinnace history --context other", ""),
             ("pinnace check --explain all", ""),

@@ -17,7 +17,7 @@ pub struct Surplus {
 
 impl Surplus {
     pub const CAUSE: &str = "a manager that leads for the second time since its start repeats jobs";
-    pub const REMEDY: &str = "with the label `pinnace.workload: job` in place of its job mode, it runs once";
+    pub(crate) const REMEDY: &str = "with the label `pinnace.workload: job` in place of its job mode, it runs once";
 
     pub fn describe(self) -> String {
         let goes_on = if self.goes_on { ", and keeps starting it" } else { "" };

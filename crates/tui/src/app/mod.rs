@@ -280,6 +280,10 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
             state.set_dialog(ValuesDialog::of(&step).map(Dialog::Values));
             effects.extend(step.image().map(|image| Effect::ReadValues { cluster, step: Box::new(image.clone()) }));
         }
+        Intent::SendLogin { cluster, service } => {
+            let dialog = VariablesDialog::sending_login(&state.model, cluster, &service, effects);
+            state.set_dialog(dialog.map(|dialog| Dialog::Variables(Box::new(dialog))));
+        }
         Intent::ShowVariables { cluster, service } => {
             let dialog = VariablesDialog::open(&state.model, cluster, &service, effects);
             state.set_dialog(dialog.map(|dialog| Dialog::Variables(Box::new(dialog))));

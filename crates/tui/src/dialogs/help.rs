@@ -19,7 +19,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::Apply, Action::EndWatch, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
             Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::PinNewest, Action::Unpin, Action::PinSameTag,
             Action::PinView, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
-            Action::Variables, Action::MakePermanent, Action::Redeploy, Action::FinishUpdate, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
+            Action::Variables, Action::MakePermanent, Action::Redeploy, Action::FinishUpdate, Action::SendLogin, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
         ("OPTIONS", &[
             Action::Options, Action::LeaveOut, Action::Canary, Action::PullFirst, Action::WholeDeploy, Action::AllAtOnce, Action::StepMode, Action::Via, Action::StopFirst, Action::StartFirst,

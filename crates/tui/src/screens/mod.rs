@@ -180,6 +180,10 @@ pub enum Intent {
         cluster: ClusterId,
         service: ServiceId,
     },
+    SendLogin {
+        cluster: ClusterId,
+        service: ServiceId,
+    },
     ChooseImage(ImageRequest),
     /// Closes the chooser, and puts the image into the draft of the pins below it.
     SetPin(PinTarget, String),
@@ -324,6 +328,9 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::ToPin => commands::drift(model, selection, DriftResolution::Back),
         Action::AcceptDrift => commands::drift(model, selection, DriftResolution::Accept),
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => commands::scale(model, selection, action),
+        Action::SendLogin => {
+            Ok(Intent::SendLogin { cluster: selection.cluster, service: selection.service_id()?.clone() })
+        }
         Action::Variables => {
             Ok(Intent::ShowVariables { cluster: selection.cluster, service: selection.service_id()?.clone() })
         }
@@ -376,6 +383,7 @@ pub(crate) const EVERYWHERE: &[Action] = &[
     Action::Rollback,
     Action::Redeploy,
     Action::FinishUpdate,
+    Action::SendLogin,
     Action::ToPin,
     Action::AcceptDrift,
     Action::ScaleUp,

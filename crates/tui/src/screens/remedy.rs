@@ -5,6 +5,7 @@ use pinnace_core::diagnosis::circumstances::next_step;
 use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use pinnace_core::swarm::Service;
 use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
 use pinnace_core::text::sentence::instruction;
 
 use crate::action::Action;
@@ -41,8 +42,10 @@ fn is_about_selection(model: &Model, selection: &Selection<'_>, own: &str, comma
         | Command::Redeploy(name, _)
         | Command::FinishUpdate(name) => name == own,
         Command::Set(name, flags) => {
-            name == own && is_edit(flags) && model.guard(selection.cluster).read_only().is_none()
+            let has_key = is_edit(flags) || flags[..] == [Flag::SendCredentials];
+            name == own && has_key && model.guard(selection.cluster).read_only().is_none()
         }
+        Command::Resume(..) => true,
         Command::WhyPending(_) => commands::is_misplaced(model, selection),
         Command::PauseNode(host) | Command::ActivateNode(host) => {
             commands::selected_node(model, selection).is_ok_and(|node| node.hostname == *host)

@@ -17,7 +17,8 @@ use crate::model::clusters::ClusterId;
 pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext, Action)> {
     let action = match command {
         Command::With(flag) => return option_binding(flag, here),
-        Command::Set(_, flags) if flags[..] != [Flag::SendCredentials] => {
+        Command::Set(_, flags) if flags[..] == [Flag::SendCredentials] => Action::SendLogin,
+        Command::Set(..) => {
             return Some((KeyContext::Service, Action::Variables));
         }
         // On the screen of a change, the details have the cause, and a rollback undoes that change.

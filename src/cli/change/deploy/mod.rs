@@ -146,6 +146,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
     edits.extend(args.constraint_rm.iter().cloned().map(Hotfix::RemoveConstraint));
     edits.extend(args.constraint_add.iter().cloned().map(Hotfix::AddConstraint));
+    edits.extend(args.send_credentials.then_some(Hotfix::SendLogin));
     if args.env_rm.iter().any(|name| name.contains('=')) {
         return Err(usage("`--env-rm` takes a name without a value", "leave out the `=` and what follows"));
     }
@@ -163,9 +164,8 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     }
     let propose = || async {
         let mut proposal = session.cluster.docker.propose_hotfix(&service.id, &edits).await?;
-        if args.send_credentials {
-            session.cluster.add_logins(&mut proposal).await.map_err(|problem| trouble(problem.why, problem.hint))?;
-        }
+        let added = session.cluster.add_logins(&mut proposal, &edits).await;
+        added.map_err(|problem| trouble(format!("not started: {}", problem.why), problem.hint))?;
         Ok(proposal)
     };
     let choices = Choices { plan: &args.how.plan(), skip: &[], all_at_once: false };

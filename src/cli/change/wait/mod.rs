@@ -119,7 +119,9 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             row.is_paused = matches!(standing, Standing::Paused(_));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(&session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
-            let is_logged = !args.json && progress_text::is_logged(&session);
+            // Nobody has waited for a service that works at the first look.
+            let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
+            let is_logged = !args.json && progress_text::is_logged(&session) && !is_untouched;
             if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
                 progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
             }
@@ -204,7 +206,10 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             }
         }
     } else {
-        let diagnosed = Box::pin(diagnoses::after_failure(&session, &ids)).await;
+        // A hold is its own reason, whatever crashed before it.
+        let unheld: Vec<ServiceId> =
+            ids.iter().filter(|id| !world.services.get(*id).is_some_and(Service::is_held)).cloned().collect();
+        let diagnosed = Box::pin(diagnoses::after_failure(&session, &unheld)).await;
         let diagnosis = |row: &Row| diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found);
         report["failures"] = rows
             .values()

@@ -28,6 +28,26 @@ async fn paused_by_an_outage() -> Incident {
     incident
 }
 
+/// That is `ops:secret`, and `ops:wrong`.
+const LOGIN: &str = "b3BzOnNlY3JldA==";
+const WRONG_LOGIN: &str = "b3BzOndyb25n";
+
+fn log_in(operator: &mut Operator, swarm: &Swarm, login: &str) {
+    let logins =
+        CredentialStore::new(None, Some(&json!({ "auths": { "login.example": { "auth": login } } }).to_string()));
+    operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&swarm.sim), logins);
+}
+
+/// Another tool has moved the service to a private registry, without a login.
+async fn paused_for_a_login() -> (Incident, Operator) {
+    let mut incident = Incident::of(WORLD);
+    incident.edit_container("s_api", &json!({ "Image": "login.example/app:1" }));
+    pass(60).await;
+    let mut operator = incident.swarm.at("node-1");
+    log_in(&mut operator, &incident.swarm, LOGIN);
+    (incident, operator)
+}
+
 async fn images(incident: &Incident) -> Vec<String> {
     let tasks = incident.swarm.tasks(&["s_api"]).await;
     tasks
@@ -83,9 +103,10 @@ async fn a_login_is_renewed_without_a_restart() {
     let renew = ["set", "s_api", "--send-credentials"];
     assert!(operator.run(&renew).await.exit(1).err.contains("`docker login login.example`"));
 
-    // That is `ops:secret`.
-    let logins = CredentialStore::new(None, Some(r#"{"auths":{"login.example":{"auth":"b3BzOnNlY3JldA=="}}}"#));
-    operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&swarm.sim), logins);
+    log_in(&mut operator, &swarm, WRONG_LOGIN);
+    assert!(operator.run(&renew).await.exit(1).err.contains("log in again"));
+
+    log_in(&mut operator, &swarm, LOGIN);
     let before = (swarm.tasks(&["s_api"]).await, swarm.spec("s_api").await);
     operator.run(&renew).await.exit(0);
     pass(60).await;
@@ -112,4 +133,52 @@ async fn the_remedy_for_an_update_that_fits_no_node_undoes_it() {
         assert_eq!(images(&incident).await, ["1"; 3]);
         operator.run(&["why", "s_api"]).await.exit(0);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_login_that_continues_an_update_says_so_and_is_watched() {
+    let (incident, operator) = paused_for_a_login().await;
+    assert_eq!(diagnosis(&operator, "s_api").await["next"]["command"], "pinnace set s_api --send-credentials");
+    insta::assert_snapshot!(operator.run(&["set", "s_api", "--send-credentials"]).await.exit(0).out);
+    let tasks = incident.swarm.tasks(&["s_api"]).await;
+    assert!(tasks.len() == 3 && tasks.iter().all(|(.., image)| image.starts_with("login.example")), "{tasks:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_sends_a_login_with_a_key() {
+    let (_incident, operator) = paused_for_a_login().await;
+    let mut desk = crate::scripts::keys::Desk::open(&operator, (160, 50));
+    wait_for_footer(&mut desk, "K send login").await;
+    desk.press("K");
+    desk.wait("the plan", 10, |text| text.contains("yours is sent") && text.contains("preview")).await;
+    desk.press("a");
+    desk.wait("the outcome", 600, |text| text.contains("Done.")).await;
+    operator.run(&["status"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_hints_about_a_constraint_that_no_node_meets_work() {
+    let mut incident = Incident::of(WORLD);
+    let operator = incident.swarm.at("node-1");
+    let rule = "node.labels.disk==ssd";
+    let refused = operator.run(&["set", "s_api", "--constraint-add", rule]).await.exit(1);
+    assert!(refused.has("correct the constraint") && !refused.has("--constraint-rm"), "{refused:?}");
+
+    incident.edit_task("s_api", &json!({ "Placement": { "Constraints": [rule] } }));
+    pass(60).await;
+    assert!(
+        operator.run(&["redeploy", "s_api"]).await.exit(1).has(&format!("`pinnace set s_api --constraint-rm {rule}`"))
+    );
+    operator.run(&["set", "s_api", "--constraint-rm", rule]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_canary_is_not_blamed_for_an_earlier_crash() {
+    let incident = Incident::of(WORLD);
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["apply", "s_api", "--pin", "3"]).await.exit(1);
+    operator.run(&["apply", "s_api", "--pin", "2", "--canary", "1", "--ack"]).await.exit(5);
+    let waited = operator.run(&["wait", "s_api"]).await.exit(1);
+    assert!(waited.has("held after a canary") && !waited.has("cause"), "{waited:?}");
+    assert!(operator.run(&["why", "s_api"]).await.has("`pinnace resume s#2`"));
 }

@@ -118,7 +118,7 @@ async fn an_image_without_a_copy_is_listed_as_such_and_can_be_restored() {
         deploy(&swarm, "site_web", "1.1.0", &[&format!("MODE={round}")], 60).await;
     }
     let out = operator.run(&["history", "site_web"]).await.out;
-    assert!(out.lines().any(|line| line.contains("app:1.0.0") && line.ends_with("no copy left: image only")), "{out}");
+    assert!(out.lines().any(|line| line.contains("app:1.0.0") && line.ends_with("its settings are gone")), "{out}");
     operator.run(&["rollback", "site_web", "--to", "1.0.0", "--ack", "--settle", "0"]).await.exit(0);
     let spec = swarm.spec("site_web").await;
     assert!(spec.contains("app:1.0.0") && spec.contains("MODE=5"), "{spec}");

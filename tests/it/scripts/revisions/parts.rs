@@ -130,7 +130,7 @@ async fn a_record_proves_the_previous_spec_after_its_tasks_are_gone() {
     assert!(said.out.contains("ran here") && !said.out.contains("not-known-to-run"), "{}", said.out);
     assert_eq!(service(&swarm, "web").await["UpdateStatus"]["State"], "rollback_completed");
     let listed = swarm.at("node-2").run(&["history", "web"]).await.exit(0).out;
-    assert_eq!(listed.matches("no copy left").count(), 1, "{listed}");
+    assert_eq!(listed.matches("its settings are gone").count(), 1, "{listed}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,12 +13,14 @@ use super::cause::Trouble;
 use super::concerns::{self, ConcernKind, describe_move};
 use super::erring::{Erring, describe_quiet};
 use super::model::{Diagnosis, labelled};
+use super::next_step::step;
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, LoggedError, Topic};
-use crate::swarm::{GroupKey, HealthCheck, HealthState, Service, Task};
+use crate::swarm::{GroupKey, HealthState};
+use crate::swarm::{HealthCheck, Service, Task};
 use crate::text::clean;
 use crate::text::command::Command;
 use crate::time::{Time, age, span};
@@ -131,6 +133,11 @@ impl Circumstances {
 
 /// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
 pub fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
+    if matches!(world.state(&service.id), HealthState::Held | HealthState::HeldLong)
+        && let Some(open) = world.history(&GroupKey::of(service)).unfinished()
+    {
+        return Some(step("continue or roll back its canary", Command::Resume(open.ticket.name(), Vec::new())));
+    }
     let diagnosed = diagnosis.and_then(|found| found.next.clone());
     if diagnosed.as_ref().is_some_and(|next| !matches!(next.command, Some(Command::Logs(_)))) {
         return diagnosed;

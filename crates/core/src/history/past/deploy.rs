@@ -98,7 +98,7 @@ impl<'a> Deploy<'a> {
     }
 
     /// Returns whether it is known to have changed what tasks run.
-    pub fn replaces_tasks(&self) -> bool {
+    pub(crate) fn replaces_tasks(&self) -> bool {
         self.images().is_some() || !self.edits.is_empty()
     }
 
@@ -116,7 +116,7 @@ impl<'a> Deploy<'a> {
         self.change.is_some_and(|change| change.state == StepState::RolledBack)
     }
 
-    pub fn is_previous_spec(&self) -> bool {
+    pub(crate) fn is_previous_spec(&self) -> bool {
         self.sources.iter().any(|source| matches!(source, Source::PreviousSpec))
     }
 

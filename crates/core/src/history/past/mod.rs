@@ -62,12 +62,12 @@ impl<'a> Past<'a> {
         traced.find(|deploy| deploy.replaces_tasks())
     }
 
-    pub fn deploy_of(&self, task: &Task) -> Option<&Deploy<'a>> {
+    pub(crate) fn deploy_of(&self, task: &Task) -> Option<&Deploy<'a>> {
         self.deploys.iter().find(|deploy| deploy.tasks().any(|own| own.id == task.id))
     }
 
     /// Returns the deploy since which the service has its image.
-    pub fn arrival_of_image(&self) -> &Deploy<'a> {
+    pub(crate) fn arrival_of_image(&self) -> &Deploy<'a> {
         let with_image = self.deploys.iter().take_while(|deploy| same(deploy.image, self.service.image()));
         with_image.last().unwrap_or(&self.deploys[0])
     }
@@ -84,7 +84,7 @@ impl<'a> Past<'a> {
     }
 
     /// Returns the target that restores the image of a deploy alone, from the source that says most about it.
-    pub fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
+    pub(crate) fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
         let service = self.service;
         let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));
         let best = with_it.flat_map(|other| &other.sources).min_by_key(|source| source.rank());
@@ -118,7 +118,7 @@ impl<'a> Past<'a> {
     }
 
     /// Returns whether the last deploy took something back, whoever made it.
-    pub fn has_gone_back(&self) -> bool {
+    pub(crate) fn has_gone_back(&self) -> bool {
         self.service.rollback().is_some() || self.deploys[0].rollback.is_some()
     }
 
@@ -129,7 +129,7 @@ impl<'a> Past<'a> {
     }
 
     /// Returns whether the rollbacks that still stand have replaced an image, so that a change to it takes them back.
-    pub fn would_undo_rollback(&self, image: &str) -> bool {
+    pub(crate) fn would_undo_rollback(&self, image: &str) -> bool {
         for (deploy, before) in self.pairs() {
             if deploy.is_of_undone_change() || same(deploy.image, before.image) {
                 continue;

@@ -111,7 +111,7 @@ pub(super) struct Order<'a>(pub Vec<Entry<'a>>);
 
 impl<'a> Order<'a> {
     /// The writes of one source have to come newest first.
-    pub fn add_write(&mut self, write: Entry<'a>) {
+    pub(crate) fn add_write(&mut self, write: Entry<'a>) {
         let place = self.0.partition_point(|entry| entry.deploy.at <= write.deploy.at);
         let known = (0..self.0.len()).rev().find(|at| {
             let entry = &self.0[*at];
@@ -126,7 +126,7 @@ impl<'a> Order<'a> {
     }
 
     /// Returns the deploy whose rollout began then, in this state.
-    pub fn find_rollout(&self, at: Time, state: &UpdateState) -> Option<usize> {
+    pub(crate) fn find_rollout(&self, at: Time, state: &UpdateState) -> Option<usize> {
         self.0.iter().position(|entry| {
             let is_by_docker = entry.deploy.rollback == Some(RollbackBy::Docker);
             let written = entry.earliest.after(WRITE_TOLERANCE).before(ROUNDING);
@@ -136,7 +136,7 @@ impl<'a> Order<'a> {
     }
 
     /// Adds the start of a rollout that kept the image.
-    pub fn add_rollout(&mut self, at: Time, present_image: &'a str) -> usize {
+    pub(crate) fn add_rollout(&mut self, at: Time, present_image: &'a str) -> usize {
         let place = self.0.partition_point(|entry| entry.deploy.at <= at);
         let before = self.0[..place].last().map(|entry| entry.deploy.image);
         let image = self.0.get(place).and_then(|next| next.deploy.replaced).or(before).unwrap_or(present_image);
@@ -145,7 +145,7 @@ impl<'a> Order<'a> {
         place
     }
 
-    pub fn set_rollout(&mut self, at: usize, state: &'a UpdateState) {
+    pub(crate) fn set_rollout(&mut self, at: usize, state: &'a UpdateState) {
         let deploy = &mut self.0[at].deploy;
         if *state == UpdateState::RollbackStarted && deploy.change.is_none() {
             deploy.rollback = Some(RollbackBy::Docker);

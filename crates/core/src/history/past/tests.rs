@@ -16,7 +16,7 @@ pub fn tag(image: &str) -> &str {
 ///
 /// The author is `tool`, `pin`, `rollback` or `undone` (a change that went back); `restart` overwrites the previous spec. `ran` and
 /// `crashed` leave a task. Any other word is how the rollout ended, in Docker's events.
-pub fn story(told: &str) -> HistorySample {
+pub(crate) fn story(told: &str) -> HistorySample {
     let mut sample = HistorySample::of(&pinned(told.split([' ', ',']).next().unwrap()));
     sample.service.created = Some(at(100));
     sample.service.updated = Some(at(100));

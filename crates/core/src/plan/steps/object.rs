@@ -211,8 +211,13 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
     }
 
-    pub fn finishes_update(&self) -> bool {
+    pub(crate) fn finishes_update(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Finish { .. }))
+    }
+
+    /// Returns whether it sends a login for lack of which tasks are missing.
+    pub fn mends_by_login(&self) -> bool {
+        matches!(self.object(), Some(ObjectStep::Login { .. })) && self.effect.starts > 0
     }
 
     pub fn only_watches(&self) -> bool {

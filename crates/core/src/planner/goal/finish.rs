@@ -1,8 +1,8 @@
 //! The step that finishes an update which Docker has paused.
 
 use crate::finding::{Code, Severity};
-use crate::plan::{Note, ObjectStep, TaskImpact};
-use crate::planner::object_steps::object_step;
+use crate::plan::{Note, ObjectStep};
+use crate::planner::object_steps::{continued_update, object_step};
 use crate::planner::{Draft, Inputs, about};
 use crate::text::command::Command;
 
@@ -20,14 +20,7 @@ pub(super) fn finish(input: &Inputs<'_>, draft: &mut Draft<'_>, name: &str) {
         draft.findings.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
     }
 
-    let mut effect = TaskImpact::default();
-    for run in timeline.runs.iter().filter(|run| run.is_running()) {
-        if run.is_current {
-            effect.stays += 1;
-        } else {
-            effect.restarts += 1;
-        }
-    }
+    let effect = continued_update(&timeline);
     let mut step = object_step(service, ObjectStep::Finish { service: service.id.clone() }, effect);
     step.note(Note::LoginOverwritesPrevious);
     draft.steps.push(step);

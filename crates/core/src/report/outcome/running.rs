@@ -68,9 +68,9 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     let mut jobs = Vec::new();
     for service in world.members(&plan.group) {
         let Some(health) = world.health(&service.id) else { continue };
-        let step = steps
-            .get(&service.name)
-            .filter(|(_, step)| step.changes_service() || step.only_watches() || step.finishes_update());
+        let step = steps.get(&service.name).filter(|(_, step)| {
+            step.changes_service() || step.only_watches() || step.finishes_update() || step.mends_by_login()
+        });
         if let Some((at, _)) = step.filter(|(_, step)| step.is_job()) {
             let state = job_state(world, service, plan, progress, *at);
             jobs.extend(
@@ -165,7 +165,9 @@ fn settings(step: &Step, state: StepState) -> String {
     }
     match state {
         _ if names.is_empty() => String::new(),
-        StepState::Done if step.rewrite().is_some() => format!(" with new settings ({})", join_names(&names, SETTINGS)),
+        StepState::Done if step.rewrite().is_some() => {
+            format!(" with changed settings ({})", join_names(&names, SETTINGS))
+        }
         StepState::Done => format!(" with earlier settings ({})", join_names(&names, SETTINGS)),
         StepState::RolledBack if image.keeps_image() => " with its earlier settings".to_owned(),
         _ => String::new(),

@@ -166,6 +166,7 @@ impl Docker {
                 Hotfix::LimitMemory(bytes) => set(&mut spec, MEMORY_LIMIT, (*bytes > 0).then(|| json!(bytes))),
                 Hotfix::LimitCpu(shares) => set(&mut spec, CPU_LIMIT, (*shares > 0).then(|| json!(shares))),
                 Hotfix::AddConstraint(_) | Hotfix::RemoveConstraint(_) => edit.edit_constraints(&mut constraints),
+                Hotfix::SendLogin => {}
             }
         }
         if constraints != now.service.constraints {

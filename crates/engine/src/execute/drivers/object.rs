@@ -28,7 +28,8 @@ impl Driver for ObjectStep {
         if let Some(end) = write(self, run, turn).await? {
             return not_posted(run, turn, end).await.map(|()| None);
         }
-        if !turn.step.creates_service() && !turn.step.only_watches() && turn.step.effect.restarts == 0 {
+        let starts_tasks = turn.step.creates_service() || turn.step.mends_by_login() || turn.step.effect.restarts > 0;
+        if !starts_tasks && !turn.step.only_watches() {
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         }
         let docker = run.cluster.docker.clone();

@@ -133,10 +133,9 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
     let verb = if names.len() == 1 { "accepts" } else { "accept" };
     let names = names.join(", ");
     let message = format!("{names} {verb} no new tasks: the old task would stop and the new one stay pending");
-    let hint = if away.iter().all(|node| node.state != NodeState::Ready) {
-        "bring the node back first: start its machine, or the Docker daemon on it".to_owned()
-    } else {
-        format!("make the node available first: {}", Command::activate_a_node())
+    let hint = match away.iter().find(|node| node.state == NodeState::Ready) {
+        Some(node) => format!("make the node available first: {}", Command::ActivateNode(node.hostname.clone())),
+        None => "bring the node back first: start its machine, or the Docker daemon on it".to_owned(),
     };
     Some(FindingWithoutSubject::new(severity, Code::NodeNotReady, message, hint))
 }

@@ -3,6 +3,7 @@
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
+use crate::planner::object_steps::continued_update;
 use crate::planner::object_steps::object_step;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::reason::Reason;
@@ -21,7 +22,9 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         let message = "it keeps its login, because a new one would run it again";
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
-    let effect = add_restarts(input, service, proposed, TaskImpact::default());
+    let mends = !input.deploys_file() && fails_to_pull(input, service);
+    let effect = if mends { retried_tasks(input, service) } else { TaskImpact::default() };
+    let effect = add_restarts(input, service, proposed, effect);
     let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
     step.note(Note::LoginOverwritesPrevious);
     if is_parked {
@@ -30,7 +33,11 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         step.add_notes((is_resting && service.mode != ServiceMode::Replicated(0)).then_some(Note::Parked));
     }
     let roll_back = || Hint::from("roll it back first, unless it fails for lack of a login");
-    let harm = if !input.deploys_file() && fails_to_pull(input, service) {
+    if mends && service.is_rollout_paused() {
+        let message = "with the login, Docker continues its paused update";
+        draft.findings.push(about(service, Severity::Info, Code::RolloutActive, message));
+    }
+    let harm = if mends {
         None
     } else if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
         Some(("its rollout is paused, and the login would continue it", roll_back()))
@@ -47,11 +54,17 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     draft.steps.push(step);
 }
 
+/// Counts the tasks that Docker starts once it can pull: those that are missing, and the old ones of an update that goes on.
+fn retried_tasks(input: &Inputs<'_>, service: &Service) -> TaskImpact {
+    let missing = input.world.health(&service.id).map_or(0, |health| health.desired.saturating_sub(health.running));
+    TaskImpact { starts: missing, ..continued_update(&input.world.timeline(service)) }
+}
+
 /// Returns whether its last failure is one that a login can mend.
 fn fails_to_pull(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let last = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
-    last.is_some_and(|run| Reason::of(&run.task.error) == Reason::Pull)
+    input.world.state(&service.id).is_trouble() && last.is_some_and(|run| Reason::of(&run.task.error) == Reason::Pull)
 }
 
 /// Returns whether a new login would start a task that is meant to end.

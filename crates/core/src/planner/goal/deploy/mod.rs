@@ -83,7 +83,12 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
             }
             _ => {
                 source.unchanged.push(name.clone());
-                source.failing.extend(unchanged::look_after(input, draft, service, workload).then(|| name.clone()));
+                // A hotfix that only sends a login is meant to mend what fails.
+                if (input.deploys_file() || !proposed.has_login)
+                    && unchanged::look_after(input, draft, service, workload)
+                {
+                    source.failing.push(name.clone());
+                }
                 logins::send(input, draft, service, proposed);
             }
         }

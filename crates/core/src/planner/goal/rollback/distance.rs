@@ -25,6 +25,13 @@ fn age_note(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Opti
     match way.revision.as_ref().map_or(&way.source, |revision| &revision.source) {
         CandidateSource::Release(number) => release_age(input, *number),
         CandidateSource::Registry => None,
+        _ if input
+            .world
+            .running_tasks(&service.id)
+            .any(|task| task.image == way.editable_fields.image && task.image != service.image()) =>
+        {
+            None
+        }
         _ => Some(Note::TargetLastUsed(way.name_beside(service), input.now.since(way.last_use()?))),
     }
 }
