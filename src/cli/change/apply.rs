@@ -98,7 +98,9 @@ pub async fn show_or_apply(
     }
     let plan = &drawn.draft.plan;
     if !json {
-        let shown = plan.without_notes_of(if session.is_verbose { &[] } else { &drawn.earlier });
+        // Whoever pins an image at a terminal may not have seen the last time.
+        let is_routine = (plan.deploys_file() || progress_text::is_logged(session)) && !session.is_verbose;
+        let shown = plan.without_notes_of(if is_routine { &drawn.earlier } else { &[] });
         plan_text::print(session, Stream::Output, &shown, planning::settle(session, how.settle));
     }
     let done = if plan.leaves_service_down() { Exit::Trouble } else { Exit::Done };

@@ -103,7 +103,10 @@ impl Stack {
             Some(self.docker(&containers)).filter(|now| !now.is_empty() && *now != killed)
         });
         // Until a task has outlived it, the kill counts as a crash of the revision.
-        wait_for("its recovery", 120, || (self.program.run(&["status", &self.name]).code == Some(0)).then_some(()));
+        wait_for("its recovery", 120, || {
+            let history = self.program.run(&["history", &self.service(), "--json"]).exit(0).json();
+            (history["candidates"][0]["result"] == "running").then_some(())
+        });
         self.running_id()
     }
 

@@ -86,7 +86,7 @@ fn a_wrong_variable_is_undone_as_the_warning_says() {
     wait_for("the rollout to be paused", 60, || (state(&lab, &group) == "paused").then_some(()));
     let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
     assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
-    assert!(said.out.contains(&format!("`pinnace rollback {service} --")), "{}", said.out);
+    assert!(said.out.contains(&format!("`pinnace rollback {service}`")), "{}", said.out);
     // Docker's own rollback and a post of the earlier spec are both right; which is quicker depends on how many tasks fail by now.
     let said = program.run(&["rollback", service, "--settle", "1", "--verbose"]).exit(0);
     group.wait_until_up();

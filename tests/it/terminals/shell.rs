@@ -24,6 +24,7 @@ fn the_console_steps_aside_for_a_shell_and_comes_back() {
         };
         nodes.map(on).into()
     });
+    group.wait_until_up();
     let setting = format!("node_host = 'unix://{}/{{hostname}}/docker.sock'", std::env::var("PINNACE_LAB").unwrap());
     for (node, code) in nodes.into_iter().zip([0, 3]) {
         let (mut terminal, _folder) = Terminal::console(&lab, (200, 60), &setting);

@@ -37,6 +37,7 @@ pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Dura
             Convergence::failed(look.describe(crash.task))
         }
         (HealthState::Paused, None) => Convergence::failed(Problem::new("its rollout is paused", look.message().hint)),
+        (state @ HealthState::Updating, _) if !step.only_watches() => Convergence::Pending(Wait::Health(state)),
         (_, Some(_)) => Convergence::Pending(Wait::Recovery),
         (state, None) => Convergence::Pending(Wait::Health(state)),
     }

@@ -35,7 +35,7 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     let roll_back = || Hint::from("roll it back first, unless it fails for lack of a login");
     if mends && service.is_rollout_paused() {
         let message = "with the login, Docker continues its paused update";
-        draft.findings.push(about(service, Severity::Info, Code::RolloutActive, message));
+        draft.findings.push(about(service, Severity::Info, Code::AlreadyFailing, message));
     }
     let harm = if mends {
         None
