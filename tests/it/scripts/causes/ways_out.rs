@@ -182,3 +182,24 @@ async fn a_canary_is_not_blamed_for_an_earlier_crash() {
     assert!(waited.has("held after a canary") && !waited.has("cause"), "{waited:?}");
     assert!(operator.run(&["why", "s_api"]).await.has("`pinnace resume s#2`"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_worked_again_when_it_was_replaced_has_not_failed() {
+    let incident = Incident::of(&WORLD.replace("replicas = 3", "replicas = 1"));
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["apply", "s_api", "--pin", "2"]).await.exit(0);
+    pass(8).await;
+    incident.swarm.sim.with(|world| world.crash_tasks("s_api"));
+    let result = async || operator.run(&["history", "s_api", "--json"]).await.json()["candidates"][0]["result"].clone();
+    pass(1).await;
+    assert_eq!(result().await, "failed");
+    let crashed = Instant::now();
+    while result().await != "running" {
+        assert!(crashed.elapsed().as_secs() < 120, "its next task never counts as working");
+        pass(1).await;
+    }
+
+    operator.run(&["apply", "s_api", "--pin", "1", "--ack"]).await.exit(0);
+    let said = operator.run(&["rollback", "s_api", "--dry-run"]).await.exit(0);
+    assert!(said.has("app:2") && !said.has("failed here"), "{said:?}");
+}

@@ -83,7 +83,7 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
             format!("the first known failure came {} after its last deploy, so the two may be unrelated", span(time))
         }
         (_, Objection::PassedMonitor) => "Docker completed its last deploy without a failure".to_owned(),
-        (_, Objection::WorksForOthers) => "other tasks of its revision work".to_owned(),
+        (_, Objection::WorksForOthers) => "its revision works in other tasks".to_owned(),
         (_, Objection::OtherHost) => "its error is about another host".to_owned(),
         (_, Objection::TroubleIsOlder) => "it was failing before its last deploy".to_owned(),
         (_, Objection::Rival) => "it changed together with a service that it uses".to_owned(),

@@ -27,10 +27,10 @@ impl Clues<'_> {
         // Each step says how the image that it found had fared. The engine forgets failed tasks.
         for JournaledStep { entry, step, .. } in past.history().steps() {
             if let Some(step) = step.service().filter(|step| *step.id == service.id && same(image, &step.from.image)) {
-                self.found.extend(step.fared.ran.then(|| Clue::seen(None)));
-                self.found.extend(
-                    step.fared.failed.then_some(Clue::failed_change(entry.ticket.labels.at.or(entry.ticket.created))),
-                );
+                let at = entry.ticket.labels.at.or(entry.ticket.created);
+                // What worked when the step was planned has outlived the failures before it.
+                self.found.extend(step.fared.ran.then(|| Clue::seen(entry.ticket.created)));
+                self.found.extend(step.fared.failed.then_some(Clue::failed_change(at)));
             }
         }
     }
