@@ -1,5 +1,5 @@
-//! What an operator can do next, as a value. Only this module spells the commands of hints, and only `Invocation` gives them their
-//! cluster. The console maps the same values to keys.
+//! What an operator can do next, as a value. This module spells its command line, `Invocation` gives that its cluster, and the
+//! console maps it to a key.
 
 use std::fmt;
 use std::path::PathBuf;

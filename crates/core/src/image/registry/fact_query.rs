@@ -85,19 +85,7 @@ pub enum FactQuery {
 impl FactQuery {
     /// Returns whether the cluster answers the query, into its world; the answers to the others are only facts.
     pub fn is_for_cluster(&self) -> bool {
-        matches!(
-            self,
-            Self::Postmortem { .. }
-                | Self::Usage(_)
-                | Self::Tasks(_)
-                | Self::Record(_)
-                | Self::Journal
-                | Self::ExternalDeploys(_)
-                | Self::Releases { .. }
-                | Self::Network(_)
-                | Self::EngineEvents
-                | Self::Database(_)
-        )
+        matches!(self.expiry(), Expiry::WithWorld) || matches!(self, Self::Database(_))
     }
 
     /// Returns the image or the repository that the query is about.
