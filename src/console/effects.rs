@@ -28,6 +28,7 @@ use super::cluster_task::{ClusterTask, ConsoleCluster};
 use super::messages::{MsgSender, notice};
 use super::screen_values::ScreenValues;
 use super::task_output;
+use pinnace_core::text::problem::Problem;
 
 /// The number of lines that are read of a failed task.
 const LAST_LINES: u32 = 10;
@@ -174,9 +175,12 @@ impl EffectRunner {
                 let Some(remote) = self.clusters.get(&cluster).map(|task| task.watch.cluster.clone()) else { return };
                 self.proposing = Some(self.handle.spawn(async move {
                     let proposing = async {
-                        let mut proposal =
-                            remote.docker.propose_hotfix(&service, &edits).await.map_err(|fault| fault.to_string())?;
-                        remote.add_logins(&mut proposal, &edits).await.map_err(|problem| problem.why)?;
+                        let mut proposal = remote
+                            .docker
+                            .propose_hotfix(&service, &edits)
+                            .await
+                            .map_err(|fault| Problem::new(fault.to_string(), ""))?;
+                        remote.add_logins(&mut proposal, &edits).await?;
                         Ok(Arc::new(proposal))
                     };
                     let result = proposing.await;

@@ -22,6 +22,7 @@ use crate::config::Key;
 use crate::layout::TerminalSize;
 use crate::model::Notice;
 use crate::model::clusters::ClusterId;
+use pinnace_core::text::problem::Problem;
 
 /// A message with the time of its arrival.
 #[derive(Clone, Debug, PartialEq)]
@@ -103,7 +104,7 @@ pub enum Msg {
     /// The limits of a service and the names of its variables, or why they cannot be read.
     VariablesRead { service: ServiceId, result: Result<HotfixTargets, String> },
     /// What a hotfix makes of a service, or why that is not known.
-    HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, String> },
+    HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, Problem> },
     /// What a release would make of its group.
     ReleaseProposed { cluster: ClusterId, group: GroupKey, result: Result<Arc<Proposal>, String> },
     /// Files of an image, complete or after some more of its layers.

@@ -28,10 +28,12 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
         out.print(&services(session, result));
         if !(is_done && session.is_nested) {
             let now = session.cluster.docker.clock().now();
+            // A change without steps only writes the journal, after a hold that it may have ended.
+            let begun = result.progress.begun.filter(|_| result.plan.active().next().is_some());
             let ending = Ending {
                 outcome: &result.outcome,
                 subject: &change,
-                took: result.progress.begun.map(|begun| now.since(begun)),
+                took: begun.map(|begun| now.since(begun)),
                 release: result.progress.release,
                 running: result.running.as_deref(),
             };

@@ -16,7 +16,9 @@ impl Plan {
     pub(super) fn opening(&self) -> Vec<String> {
         let pulls = self.image_updates().filter_map(|placed| placed.step.pull());
         let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
-        let mut lines: Vec<String> = self.ends_hold.iter().map(|hold| format!("first {}", hold.describe())).collect();
+        // Without a step, the title says it.
+        let hold = self.ends_hold.iter().filter(|_| !self.steps.is_empty());
+        let mut lines: Vec<String> = hold.map(|hold| format!("first {}", hold.describe())).collect();
         if !nodes.is_empty() {
             lines.push(format!("pull on {} {} before any task stops", nodes.len(), plural(nodes.len(), "node")));
         }

@@ -169,9 +169,9 @@ impl<'a> OldVersion<'a> {
     fn describe(&self, service: &Service) -> String {
         let (old, new) = apart(self.image, service.image());
         clean(&match (self.serving, self.new) {
-            (0, _) => format!("{old} has not stopped"),
-            (_, 0) => format!("{old} still serves, not {new}"),
-            (serving, new) => format!("{old} still serves in {serving} of {} tasks", serving + new),
+            (0, _) => format!("image {old} has not stopped"),
+            (_, 0) => format!("image {old} still serves, not {new}"),
+            (serving, new) => format!("image {old} still serves in {serving} of {} tasks", serving + new),
         })
     }
 }
@@ -282,9 +282,9 @@ mod tests {
         let (running, shutdown) = (TaskState::Running, TaskState::Shutdown);
         for (tasks, image, old_version) in [
             (vec![(new, &running), (new, &running)], new, None),
-            (vec![(old, &running), (old, &running)], old, Some("1.6 still serves, not 1.7")),
-            (vec![(old, &running), (new, &running)], new, Some("1.6 still serves in 1 of 2 tasks")),
-            (vec![(old, &shutdown), (new, &running)], new, Some("1.6 has not stopped")),
+            (vec![(old, &running), (old, &running)], old, Some("image 1.6 still serves, not 1.7")),
+            (vec![(old, &running), (new, &running)], new, Some("image 1.6 still serves in 1 of 2 tasks")),
+            (vec![(old, &shutdown), (new, &running)], new, Some("image 1.6 has not stopped")),
         ] {
             let service = sample::service("web", new);
             let mut observed = Vec::new();

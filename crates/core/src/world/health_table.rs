@@ -104,6 +104,12 @@ impl World {
         service.is_rollout_paused() && self.timeline(service).workload == Workload::Server
     }
 
+    /// Returns whether the update of a service goes on only if an operator continues it, though its new tasks work.
+    pub fn is_halted(&self, service: &Service) -> bool {
+        matches!(self.state(&service.id), HealthState::Held | HealthState::HeldLong)
+            || (self.can_finish_update(service) && self.timeline(service).has_recovered())
+    }
+
     /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.
     pub fn has_leftover_hold(&self, service: &Service) -> bool {
         if !service.is_held() || !self.knows_journal() {

@@ -31,6 +31,7 @@ use crate::screens::{Intent, Resolution, commands};
 use crate::widgets::line_input::{LineInput, edits_line};
 use crate::widgets::popup::{PICKS, popup_page};
 use crate::wrap::hanging;
+use pinnace_core::text::problem::Problem;
 
 /// The actions of the console that work while a dialog is open.
 const OVER_DIALOGS: [Action; 11] = [
@@ -67,9 +68,10 @@ pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) 
         (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
             Err(Unavailable::NoRow)
         }
-        (Dialog::Help(_) | Dialog::Values(_) | Dialog::Detail(TextDialog { copy: None, .. }), Action::Copy) => {
-            Err(Unavailable::NotHere)
-        }
+        (
+            Dialog::Help(_) | Dialog::Values(_) | Dialog::LoginCheck(_) | Dialog::Detail(TextDialog { copy: None, .. }),
+            Action::Copy,
+        ) => Err(Unavailable::NotHere),
         _ => Ok(Intent::Local(action)),
     }
 }
@@ -134,18 +136,26 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
 }
 
 /// Opens the plan of a hotfix, unless the operator no longer waits for it.
-pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result<Arc<Proposal>, String>) {
-    let Some(Dialog::Variables(dialog)) = &mut state.modal else { return };
-    match result {
-        _ if dialog.service != *service || !dialog.is_proposing => {}
-        Err(why) => dialog.fail(&why),
-        Ok(proposal) => {
-            let goals = vec![(dialog.cluster, Goal::Deploy { group: dialog.group.clone(), proposal })];
-            state.set_dialog(None);
-            state.closed.clear();
-            stack::open_plans(state, goals);
+pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result<Arc<Proposal>, Problem>) {
+    let (cluster, group, proposal) = match (&mut state.modal, result) {
+        (Some(Dialog::Variables(dialog)), result) if dialog.service == *service && dialog.is_proposing => {
+            match result {
+                Ok(proposal) => (dialog.cluster, dialog.group.clone(), proposal),
+                Err(problem) => return dialog.fail(&problem.why),
+            }
         }
-    }
+        (Some(Dialog::LoginCheck(check)), result) if check.service == *service => match result {
+            Ok(proposal) => (check.cluster, check.group.clone(), proposal),
+            Err(problem) => {
+                let refusal = Dialog::Detail(check.refused(&state.model, &problem));
+                return state.set_dialog(Some(refusal));
+            }
+        },
+        _ => return,
+    };
+    state.set_dialog(None);
+    state.closed.clear();
+    stack::open_plans(state, vec![(cluster, Goal::Deploy { group, proposal })]);
 }
 
 /// Takes the text of the input line. A text that cannot be used stays there.
@@ -326,6 +336,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
         Some(Dialog::Variables(dialog)) => variables::view::view(frame, area, &state.model, dialog, false),
 
         Some(Dialog::Login(form)) => login::view(frame, area, &state.model, form),
+        Some(Dialog::LoginCheck(check)) => text(frame, area, &state.model, &check.waiting()),
         Some(Dialog::Ask(question)) => ask(frame, area, &state.model, question),
     }
 }
@@ -345,6 +356,7 @@ pub(super) fn keys(dialog: &Dialog) -> &'static [Action] {
         Dialog::Variables(_) => &[Action::Open, Action::AddVariable, Action::Unset, Action::Values],
         Dialog::Messages(_) => &[Action::Details, Action::Copy],
         Dialog::Help(_) | Dialog::Detail(_) | Dialog::Values(_) => &[Action::Copy],
+        Dialog::LoginCheck(_) => &[],
         _ => &[Action::Open],
     }
 }

@@ -43,6 +43,7 @@ use crate::clipboard::copy_named;
 use crate::config::{Config, Key};
 use crate::dialogs::footer_input::FooterInput;
 use crate::dialogs::login::LoginForm;
+use crate::dialogs::login_check::LoginCheck;
 use crate::dialogs::node_actions;
 use crate::dialogs::palette::Palette;
 use crate::dialogs::part_values::ValuesDialog;
@@ -120,6 +121,8 @@ pub enum Dialog {
 
     /// The form for a login to a registry.
     Login(Box<LoginForm>),
+    /// The wait for a registry's answer to the login that a service is to get.
+    LoginCheck(LoginCheck),
 }
 
 impl Dialog {
@@ -131,7 +134,7 @@ impl Dialog {
     /// Returns the section of the keymap for this dialog.
     pub fn context(&self) -> KeyContext {
         match self {
-            Self::Help(_) | Self::Detail(_) | Self::Values(_) => KeyContext::Help,
+            Self::Help(_) | Self::Detail(_) | Self::Values(_) | Self::LoginCheck(_) => KeyContext::Help,
             Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) => KeyContext::Palette,
             Self::Messages(_) => KeyContext::Messages,
             Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
@@ -281,8 +284,8 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
             effects.extend(step.image().map(|image| Effect::ReadValues { cluster, step: Box::new(image.clone()) }));
         }
         Intent::SendLogin { cluster, service } => {
-            let dialog = VariablesDialog::sending_login(&state.model, cluster, &service, effects);
-            state.set_dialog(dialog.map(|dialog| Dialog::Variables(Box::new(dialog))));
+            let check = LoginCheck::begin(&state.model, cluster, &service, effects);
+            state.set_dialog(check.map(Dialog::LoginCheck));
         }
         Intent::ShowVariables { cluster, service } => {
             let dialog = VariablesDialog::open(&state.model, cluster, &service, effects);

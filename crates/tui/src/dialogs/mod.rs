@@ -3,6 +3,7 @@
 pub(crate) mod footer_input;
 pub(crate) mod help;
 pub mod login;
+pub mod login_check;
 pub(crate) mod node_actions;
 pub mod palette;
 pub mod part_values;

@@ -50,6 +50,8 @@ struct Row {
     probed: Probed,
     /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
     is_paused: bool,
+    /// Set if its tasks work, and the rest of its update waits for an operator.
+    is_halted: bool,
     /// Set if its text is the error that it logs.
     tells_error: bool,
 }
@@ -117,11 +119,14 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         for (id, row) in &mut rows {
             let standing = deploy.judge(&world, id, read);
             row.is_paused = matches!(standing, Standing::Paused(_));
+            row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(&session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
             // Nobody has waited for a service that works at the first look.
             let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
-            let is_logged = !args.json && progress_text::is_logged(&session) && !is_untouched;
+            // A failure ends the wait, and is told in full right away, unless a rollback comes first.
+            let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
+            let is_logged = !args.json && progress_text::is_logged(&session) && !is_untouched && !is_told_next;
             if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
                 progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
             }
@@ -294,6 +299,9 @@ fn conclude(target: &str, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, is_
         WaitEnd::Erring => {
             let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes it";
             Outcome { next: vec![undo], ..Outcome::erring("deploy", first) }
+        }
+        WaitEnd::Failed if !is_back && !rows.is_empty() && rows.values().all(|row| row.is_halted) => {
+            Outcome::halted("deploy")
         }
         WaitEnd::Open | WaitEnd::Failed => Outcome::failed("deploy", is_back),
     }

@@ -63,6 +63,8 @@ async fn a_paused_update_whose_tasks_have_recovered_is_finished() {
     assert_eq!(diagnosis(&operator, "s_api").await["next"]["command"], "pinnace resume s_api --continue");
     let choices = operator.run(&["resume", "s_api"]).await.exit(3);
     assert!(operator.writes().is_empty());
+    let waited = operator.run(&["wait", "s_api"]).await.exit(1);
+    assert!(waited.err.contains("the deploy has stopped before its end"), "{waited:?}");
 
     let before = incident.swarm.spec("s_api").await;
     let said = operator.run(&["resume", "s_api", "--continue"]).await.exit(0);
@@ -181,6 +183,39 @@ async fn a_canary_is_not_blamed_for_an_earlier_crash() {
     let waited = operator.run(&["wait", "s_api"]).await.exit(1);
     assert!(waited.has("held after a canary") && !waited.has("cause"), "{waited:?}");
     assert!(operator.run(&["why", "s_api"]).await.has("`pinnace resume s#2`"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_canary_is_no_failure_and_its_rollback_names_both_images() {
+    let incident = Incident::of(WORLD);
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["apply", "s_api", "--pin", "2", "--canary", "1"]).await.exit(5);
+    let waited = operator.run(&["wait", "s_api"]).await.exit(1);
+    let undone = operator.run(&["rollback", "s_api"]).await.exit(0);
+    insta::assert_snapshot!(waited.out + &waited.err + &undone.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_service_that_ran_until_a_drain_has_not_failed() {
+    let mut incident = Incident::of(SHOP);
+    incident.create_on_node_3("young");
+    pass(5).await;
+    incident.set_node_3("drain");
+    pass(20).await;
+    let said = incident.swarm.at("node-1").run(&["why", "young"]).await.exit(1);
+    assert!(said.has("node-3 is drained") && !said.has("its own spec"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_says_what_to_do_about_a_refused_login() {
+    let (incident, mut operator) = paused_for_a_login().await;
+    log_in(&mut operator, &incident.swarm, WRONG_LOGIN);
+    let mut desk = crate::scripts::keys::Desk::open(&operator, (160, 50));
+    wait_for_footer(&mut desk, "K send login").await;
+    desk.press("K");
+    desk.wait("the refusal", 10, |text| text.contains("registry login of s_api") && text.contains("log in again"))
+        .await;
+    assert!(operator.writes().iter().all(|call| call.service().is_none()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -110,3 +110,22 @@ fn a_hint_without_its_cluster_is_noticed() {
 fn an_option_of_another_verb_is_noticed() {
     check(&["check", "shop"], "hint: use `--unverified` to continue", None);
 }
+
+/// These texts are constants: the advice for the habits of other tools, and the remedies of `check --explain`.
+#[test]
+fn a_command_in_a_table_has_only_options_of_its_verb() {
+    for source in [
+        include_str!("../../../../src/cli/spellings/table.rs"),
+        include_str!("../../../../crates/core/src/finding/code.rs"),
+    ] {
+        let found = commands(source);
+        assert!(found.len() > 10, "{found:?}");
+        for command in found {
+            let words = shell_words(&command);
+            let words: Vec<&str> = words.iter().map(|word| sample_for(word)).collect();
+            // A sentence may speak of a verb without its arguments.
+            let error = check_arguments(&words).err().filter(|error| !error.contains("required"));
+            assert_eq!(error, None, "`{command}`");
+        }
+    }
+}

@@ -55,7 +55,7 @@ fn problem(world: &World, service: &Service, health: &Health) -> Option<Symptom>
     }
     let is_failing = matches!(health.state, HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting);
     let text = match health.state {
-        HealthState::Paused => clean(&service.update.as_ref()?.message),
+        HealthState::Paused => "Docker paused its rollout when a new task ended".to_owned(),
         HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
         _ if !is_failing => return None,
         _ if world.knows_history(&service.id) => "tasks keep ending, without an error of their own".to_owned(),
@@ -75,7 +75,7 @@ fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     };
     let explained = crashes.explain();
     let is_loud = health.state.is_trouble() || health.state == HealthState::Updating;
-    if !is_loud || !is_newest || (crashes.count == 1 && explained.is_none()) {
+    if !is_loud || !is_newest {
         return None;
     }
     let is_exit = crashes.error.is_empty() || reports_exit(&crashes.error);

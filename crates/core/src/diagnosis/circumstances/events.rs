@@ -68,6 +68,7 @@ pub(super) fn around(world: &World, service: &Service, used: &[&Service], began:
     if began.is_some() {
         let removals = world.service_events().iter().filter(|event| event.kind == ServiceEventKind::Removed);
         let removals = removals.filter(|event| event.name.starts_with(&format!("{}_", group.name)));
+        let removals = removals.filter(|event| Some(event.at) >= service.created);
         all.extend(removals.map(|event| Happening::new(event.at, &format!("{} was removed", event.name))));
         let servers = neighbours.iter().filter(|other| last_run(world, other).is_none());
         all.extend(servers.flat_map(|other| changes(world, other).into_iter().chain(arrival(other, service))));

@@ -207,11 +207,10 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
     let failing = trouble.failing_nodes();
     let mut working = trouble.survivors();
     working.retain(|task| task.node.as_ref().is_some_and(|node| !failing.contains(node)));
-    let fails = if trouble.is_over() { "failed" } else { "fails" };
 
     let works =
         if working.is_empty() { String::new() } else { format!(", and works on {}", world.host_names(&working)) };
-    (!failing.is_empty()).then(|| format!("it {fails} on {}{works}", world.host_names(&trouble.failures)))
+    (!failing.is_empty()).then(|| format!("it failed on {}{works}", world.host_names(&trouble.failures)))
 }
 
 fn constraints(trouble: &Trouble<'_>) -> Option<String> {

@@ -1,10 +1,13 @@
 //! Unfinished changes: one of the plan's own group blocks it, and one that touches the same tasks is a risk.
 
+use crate::finding::Finding;
 use crate::finding::{Code, Severity};
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ChangeTicket, Interference, may_touch, touched_services};
 use crate::planner::check::Checked;
 use crate::planner::{Draft, Inputs};
+use crate::reference::{apart, same};
+use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::hint::Hint;
 
@@ -30,6 +33,7 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             finding.on(draft.steps.iter().map(|step| step.name.clone()))
         });
     }
+    checked.findings.extend(ended_canary(input));
     if touched_services(&draft.steps).is_empty() {
         return checked;
     }
@@ -49,4 +53,14 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 
 fn wait_or_end(ticket: &ChangeTicket) -> Hint {
     "wait for it to finish, or end it first with " + Command::Resume(ticket.name(), Vec::new())
+}
+
+/// Names the image that the rollback of a canary returns to.
+fn ended_canary(input: &Inputs<'_>) -> Option<Finding> {
+    let hold = input.ends_hold.as_ref().filter(|hold| hold.stands)?;
+    let service = input.world.service_named(&hold.service)?;
+    let waiting = input.world.running_tasks(&service.id).find(|task| !same(&task.image, service.image()))?;
+    let (from, to) = apart(service.image(), &waiting.image);
+    let message = format!("the canary of {} goes back from {from} to {to}", clean(&service.name));
+    Some(input.finding(Severity::Info, Code::ChangeUnfinished, message))
 }

@@ -40,7 +40,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     if case.by != ImageCheckReason::Back {
         found.extend(disagreement(case));
     }
-    found.extend(case.each(|service| unplaceable(service, &case.world.nodes)));
+    found.extend(case.each(|service| unplaceable(service, Some(service), &case.world.nodes)));
     found
 }
 

@@ -82,10 +82,13 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
         let mends = step.expects.workload != Workload::Server
             || (is_left
                 && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate));
+        // Other constraints are the way out of an update that waits for a node.
+        let finds_node = input.service(step)?.constraints != service.constraints
+            && tasks.iter().any(|task| task.is_unplaced() && !task.is_stopping());
         planned_update::rollout(
             service,
             tasks,
-            mends || input.is_rollback() || input.restores_release(),
+            mends || finds_node || input.is_rollback() || input.restores_release(),
             world.heard.unwrap_or_default(),
         )?
     };

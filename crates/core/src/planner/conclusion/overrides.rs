@@ -1,7 +1,6 @@
 //! The edits of findings, made once after all checks: the errors that the operator allowed, and the remedies for a stack file.
 
 use crate::finding::{Code, Finding, Guess, Severity};
-use crate::plan::Proposal;
 use crate::plan::{ProposedService, ServiceFate};
 use crate::planner::Inputs;
 use crate::swarm::{Database, GroupKind};
@@ -27,9 +26,7 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     } else if input.deploys_file() {
         fit_to_file(findings);
     }
-    if let Some(proposal) = input.proposal {
-        fit_to_constraints(input, proposal, findings);
-    }
+
     for error in findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
         let mut databases = error.services.iter().filter_map(|name| Database::of(input.world.service_named(name)?));
         let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
@@ -95,26 +92,6 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
     for finding in findings {
         if let Some((_, remedy)) = REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty()) {
             (finding.hint, finding.shared_hint) = (remedy.into(), None);
-        }
-    }
-}
-
-/// A constraint that the plan only adds cannot be removed from the service. And an update that waits for a node is better replaced by
-/// other constraints than waited for.
-fn fit_to_constraints(input: &Inputs<'_>, proposal: &Proposal, findings: &mut [Finding]) {
-    for after in proposal.services.iter().map(|proposed| &proposed.after) {
-        let present = input.world.services.get(&after.id);
-        if present.is_some_and(|service| service.constraints == after.constraints) {
-            continue;
-        }
-        let waits = input.world.tasks(&after.id).iter().any(|task| task.is_unplaced() && !task.is_stopping());
-        for finding in findings.iter_mut().filter(|finding| finding.services == [after.name.clone()]) {
-            if finding.is(Code::NoNodeFits) && finding.hint.starts_with("remove the constraint") {
-                let label = Command::LabelNode("NODE".to_owned(), vec!["KEY=VALUE".to_owned()]);
-                finding.hint = format!("correct the constraint, or label a node first: {label}").into();
-            } else if finding.is(Code::RolloutActive) && waits {
-                (finding.severity, finding.hint) = (Severity::Info, Hint::default());
-            }
         }
     }
 }

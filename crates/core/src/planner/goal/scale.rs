@@ -154,7 +154,9 @@ fn set_replicas<'a>(
         effect: impact(running, now, count),
         ..Step::new(&service.name, action, kind)
     };
-    step.note(reason);
+    if is_change {
+        step.note(reason);
+    }
     step.add_notes(notes);
     draft.steps.push(step);
 }

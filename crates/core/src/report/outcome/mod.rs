@@ -73,6 +73,11 @@ impl Outcome {
         Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} logs errors since then"), None)
     }
 
+    /// Nothing fails, but the rest of the update waits for an operator.
+    pub fn halted(noun: &str) -> Self {
+        Self::new(Verdict::Failed, format!("the {noun} has stopped before its end"), None)
+    }
+
     pub fn failed(noun: &str, is_rolled_back: bool) -> Self {
         let back = if is_rolled_back { " and was rolled back" } else { "" };
         Self::new(Verdict::Failed, format!("the {noun} failed{back}"), None)
@@ -93,13 +98,27 @@ pub struct EndedChange<'a> {
 impl EndedChange<'_> {
     pub fn outcome(&self, naming: Naming) -> Outcome {
         let verdict = self.verdict();
-        match verdict {
-            Verdict::TooEarly => Outcome::too_early(&self.plan.group.to_string()),
+        let noun = noun(self.plan);
+        let headline = match verdict {
+            Verdict::TooEarly => return Outcome::too_early(&self.plan.group.to_string()),
             Verdict::NeedsAttention if let Some(job) = self.repeated_job().map(|at| &self.plan.steps[at]) => {
-                Outcome::repeats(noun(self.plan), &job.name, &job.named(naming))
+                return Outcome::repeats(noun, &job.name, &job.named(naming));
             }
-            _ => Outcome { verdict, headline: self.headline(verdict, naming), next: self.next(verdict) },
-        }
+            Verdict::NeedsAttention if let Some(at) = self.erring() => {
+                Outcome::erring(noun, &self.plan.steps[at].named(naming)).headline
+            }
+            Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
+            Verdict::Done => Outcome::done().headline,
+            Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
+            Verdict::Unfinished if self.progress.lost.is_some() => format!("another pinnace has taken the {noun} over"),
+            Verdict::Unfinished => format!("the {noun} is unfinished"),
+            _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
+            Verdict::Undone if self.has_rolled_back() => format!("the {noun} was rolled back"),
+            Verdict::Undone => format!("the {noun} was called off"),
+            Verdict::Failed => self.describe_failure(),
+            Verdict::Partial => self.describe_partial(naming),
+        };
+        Outcome { verdict, headline, next: self.next(verdict) }
     }
 
     fn verdict(&self) -> Verdict {
@@ -152,35 +171,30 @@ impl EndedChange<'_> {
         !self.edited.is_empty() && self.edits_left().all(|(at, _)| self.edited.contains(&at))
     }
 
-    fn headline(&self, verdict: Verdict, naming: Naming) -> String {
+    fn has_rolled_back(&self) -> bool {
+        self.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused)
+    }
+
+    fn describe_failure(&self) -> String {
         let noun = noun(self.plan);
-        let has_rolled_back =
-            self.progress.steps.iter().any(|step| step.state == StepState::RolledBack && !step.is_refused);
+        if self.has_rolled_back() || self.plan.active().any(|(at, _)| self.progress.carries(at)) {
+            Outcome::failed(noun, self.has_rolled_back()).headline
+        } else {
+            format!("the {noun} failed, and no {} was changed", self.plan.noun())
+        }
+    }
+
+    fn describe_partial(&self, naming: Naming) -> String {
+        let noun = noun(self.plan);
         let has_failed = self.progress.steps.iter().any(|step| step.failure.is_some());
-        match verdict {
-            Verdict::Done | Verdict::TooEarly => Outcome::done().headline,
-            Verdict::NeedsAttention if let Some(at) = self.erring() => {
-                Outcome::erring(noun, &self.plan.steps[at].named(naming)).headline
-            }
-            Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
-            Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
-            Verdict::Unfinished if self.progress.lost.is_some() => format!("another pinnace has taken the {noun} over"),
-            Verdict::Unfinished => format!("the {noun} is unfinished"),
-            _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
-            Verdict::Undone if has_rolled_back => format!("the {noun} was rolled back"),
-            Verdict::Undone => format!("the {noun} was called off"),
-            Verdict::Failed if has_rolled_back || self.plan.active().any(|(at, _)| self.progress.carries(at)) => {
-                Outcome::failed(noun, has_rolled_back).headline
-            }
-            Verdict::Failed => format!("the {noun} failed, and no {} was changed", self.plan.noun()),
-            Verdict::Partial if has_failed && self.plan.kind == PlanKind::Redeploy => format!("the {noun} failed"),
-            Verdict::Partial if let Some(at) = self.failed_rollback() => {
-                format!("the {noun} failed, and so did the rollback of {}", self.plan.steps[at].named(naming))
-            }
-            Verdict::Partial if has_failed => {
-                format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
-            }
-            Verdict::Partial => format!("the {noun} is partly applied: {}", self.what_is_left(naming)),
+        if has_failed && self.plan.kind == PlanKind::Redeploy {
+            format!("the {noun} failed")
+        } else if let Some(at) = self.failed_rollback() {
+            format!("the {noun} failed, and so did the rollback of {}", self.plan.steps[at].named(naming))
+        } else if has_failed {
+            format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
+        } else {
+            format!("the {noun} is partly applied: {}", self.what_is_left(naming))
         }
     }
 

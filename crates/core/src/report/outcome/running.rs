@@ -80,7 +80,8 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
         }
         let is_changed = step.is_some_and(|(_, step)| !step.watches_client());
         let is_skipped = plan.deploy.as_ref().is_some_and(|source| source.skipped.contains(&service.name));
-        if is_changed || is_skipped || (plan.deploys_file() && health.state.is_trouble()) {
+        let was_held = plan.ends_hold.as_ref().is_some_and(|hold| hold.service == service.name);
+        if is_changed || is_skipped || was_held || (plan.deploys_file() && health.state.is_trouble()) {
             let counts_tasks = step.is_some_and(|(_, step)| step.replicas().is_some());
             let before = step.and_then(|(_, step)| step.image()).filter(|_| health.state == HealthState::Held);
             let what = match before.map(|image| apart(service.image(), &image.from.image)) {

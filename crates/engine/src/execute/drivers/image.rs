@@ -262,7 +262,7 @@ async fn find_copy(
 /// Returns why no node can run a new task: the update would only stop the old one.
 async fn nowhere(docker: &Docker, service: &Service) -> Option<Problem> {
     let nodes = nodes_by_id(docker.nodes().await.ok()?);
-    let said = planned_update::unplaceable(service, &nodes)
+    let said = planned_update::unplaceable(service, Some(service), &nodes)
         .or_else(|| planned_update::nodes(service, &candidates(service, nodes.values())))?;
     (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).causing("not started"))
 }

@@ -114,18 +114,6 @@ impl VariablesDialog {
         Some(dialog)
     }
 
-    /// Opens the window only to wait for the plan of a login, or to say why there is none.
-    pub(crate) fn sending_login(
-        model: &Model,
-        cluster: ClusterId,
-        id: &ServiceId,
-        effects: &mut Vec<Effect>,
-    ) -> Option<Self> {
-        let mut dialog = Self { editor: None, ..Self::open(model, cluster, id, effects)? };
-        dialog.propose(Hotfix::SendLogin, effects);
-        Some(dialog)
-    }
-
     fn reading(&self) -> Effect {
         Effect::ReadVariables { cluster: self.cluster, service: self.service.clone(), reveal: self.reveal.clone() }
     }

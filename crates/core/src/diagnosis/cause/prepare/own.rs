@@ -129,7 +129,12 @@ fn start(trouble: &Trouble<'_>, written: Time) -> Start {
     let Some(first) = trouble.failures.last() else {
         // A drain pauses a rollout too, and then all tasks run.
         let is_short = trouble.health.running < trouble.health.desired;
-        return if is_short && trouble.began.at.since(written) < FIRST_FAILURE {
+        let had_come_up = trouble.timeline.runs.iter().any(|run| {
+            run.is_current
+                && matches!(run.state, RunState::Stopped | RunState::Lost | RunState::Displaced(_))
+                && run.task.node.is_some()
+        });
+        return if is_short && !had_come_up && trouble.began.at.since(written) < FIRST_FAILURE {
             Start::NeverUp
         } else {
             Start::NoFailure

@@ -39,7 +39,7 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
     let PlannedUpdate { service, target, order, back, restarts, has_own_pace } = *update;
     let tasks = world.tasks(&service.id);
     let found = [
-        unplaceable(service, &world.nodes),
+        unplaceable(service, world.services.get(&service.id), &world.nodes),
         nodes(service, &world.candidates(service)),
         room::check(service, target, order, world, loads),
         reruns(service, tasks),
@@ -65,8 +65,13 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
     findings
 }
 
-/// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known.
-pub fn unplaceable(service: &Service, nodes: &BTreeMap<NodeId, Node>) -> Option<FindingWithoutSubject> {
+/// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known. `present` is the service
+/// before the plan.
+pub fn unplaceable(
+    service: &Service,
+    present: Option<&Service>,
+    nodes: &BTreeMap<NodeId, Node>,
+) -> Option<FindingWithoutSubject> {
     if nodes.is_empty() || !candidates(service, nodes.values()).is_empty() {
         return None;
     }
@@ -78,7 +83,7 @@ pub fn unplaceable(service: &Service, nodes: &BTreeMap<NodeId, Node>) -> Option<
     };
     let spelled: Vec<_> = impossible.iter().filter_map(|(_, spelling)| spelling.as_ref()).collect();
     let hint = match spelled.as_slice() {
-        [] => removal(service, &impossible),
+        [] => placement_remedy(service, present, &impossible),
         fitting => {
             let fitting = fitting.iter().map(|fitting| format!("`{fitting}`")).collect::<Vec<_>>().join(", ");
             format!("the engine compares the text that a node reports: write {fitting}")
@@ -87,22 +92,23 @@ pub fn unplaceable(service: &Service, nodes: &BTreeMap<NodeId, Node>) -> Option<
     Some(FindingWithoutSubject::new(Severity::Error, Code::NoNodeFits, format!("no node satisfies {named}"), hint))
 }
 
-/// Returns the commands that make a service placeable again: without the constraints, or with a label on a node.
-fn removal(service: &Service, impossible: &[(&str, Option<String>)]) -> String {
-    let all: Vec<&str> = match impossible {
-        [] => service.constraints.iter().map(String::as_str).collect(),
-        some => some.iter().map(|(constraint, _)| *constraint).collect(),
+/// Says how a service becomes placeable: without the constraints, or with a label on a node.
+fn placement_remedy(service: &Service, present: Option<&Service>, impossible: &[(&str, Option<String>)]) -> String {
+    let unmet: Vec<String> = match impossible {
+        [] => service.constraints.clone(),
+        some => some.iter().map(|(constraint, _)| (*constraint).to_owned()).collect(),
     };
-    let flags = all.iter().map(|constraint| Flag::ConstraintRemove((*constraint).to_owned())).collect();
-    let remove = Command::Set(service.name.clone(), flags);
-    let label = all.first().and_then(|constraint| constraint.strip_prefix("node.labels."));
-    match label.and_then(|label| label.split_once("==")) {
-        Some((key, value)) => {
-            let add = Command::LabelNode("NODE".to_owned(), vec![format!("{}={}", key.trim(), value.trim())]);
-            format!("remove the constraint: {remove}; or label a node: {add}")
-        }
-        None => format!("remove the constraint: {remove}"),
-    }
+    // A constraint that the plan only adds cannot be removed from the service.
+    let remedy = if present.is_some_and(|present| unmet.iter().all(|rule| present.constraints.contains(rule))) {
+        let flags = unmet.iter().cloned().map(Flag::ConstraintRemove).collect();
+        format!("remove the constraint: {}", Command::Set(service.name.clone(), flags))
+    } else {
+        "correct the constraint".to_owned()
+    };
+    let label = unmet.first().and_then(|constraint| constraint.strip_prefix("node.labels."));
+    let Some((key, value)) = label.and_then(|label| label.split_once("==")) else { return remedy };
+    let add = Command::LabelNode("NODE".to_owned(), vec![format!("{}={}", key.trim(), value.trim())]);
+    format!("{remedy}; or label a node: {add}")
 }
 
 /// Reports candidate nodes that take no new tasks: an update would stop the old task there and never start
@@ -144,9 +150,7 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
     let (what, hint) = match service.update.as_ref()?.state {
         _ if Timeline::of_tasks(service, tasks).is_paused_by_its_end() => return None,
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
-        UpdateState::Updating | UpdateState::RollbackStarted if back => {
-            ("is running", "continue: the rollback ends it")
-        }
+        UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", ""),
         UpdateState::Updating | UpdateState::RollbackStarted => {
             ("is running", "continue to replace every task that differs from this plan, or wait for it to end")
         }
