@@ -130,7 +130,7 @@ pub enum Need {
     #[error("nothing to do")]
     NothingToDo,
     /// No step is left that could be applied.
-    #[error("every step has an error, so nothing was changed")]
+    #[error("the plan has an error, so nothing was changed")]
     AllBlocked,
     /// An error is about the plan as a whole.
     #[error("an error blocks the plan")]

@@ -28,8 +28,8 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
         out.print(&services(session, result));
         if !(is_done && session.is_nested) {
             let now = session.cluster.docker.clock().now();
-            // A change without steps only writes the journal, after a hold that it may have ended.
-            let begun = result.progress.begun.filter(|_| result.plan.active().next().is_some());
+            // A hold is ended before the change begins, so its time would be missing.
+            let begun = result.progress.begun.filter(|_| result.plan.ends_hold.is_none());
             let ending = Ending {
                 outcome: &result.outcome,
                 subject: &change,

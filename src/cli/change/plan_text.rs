@@ -249,7 +249,7 @@ fn add_note(document: &mut Document, is_risk: bool, text: &str) {
 /// Says what becomes of a part of a rollback, with the option that decides otherwise.
 fn part_text(part: &PlannedPart) -> Text {
     let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
-    let option = |flag: &str| Tone::Quiet.of(format!(" ({flag} {})", quoted(&part.name())));
+    let option = |flag: &str| Tone::Quiet.of(format!(" (unless {flag} {})", quoted(&part.name())));
     match (&part.obstacle, part.is_taken) {
         (Some(_), _) => detail + Tone::Warning.of(part.fate()),
         (None, true) => detail + part.fate() + option("--without"),

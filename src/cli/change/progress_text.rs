@@ -232,7 +232,7 @@ impl ProgressPrinter<'_> {
             let what = match (&step.wait, step.phases.last()) {
                 (Some(wait), _) => wait.standalone(),
                 (None, Some((StepPhase::Settle, _))) => "watching for crashes".to_owned(),
-                _ => continue,
+                _ => "still updating".to_owned(),
             };
             waits.entry(what).or_default().push(self.name(at));
         }

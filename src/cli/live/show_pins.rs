@@ -128,7 +128,7 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
     if !fix.text.is_empty() {
         session.out.line(&fix.text);
     }
-    for note in &fix.notes {
+    for note in fix.notes.iter().filter(|note| !fix.text.contains(*note)) {
         session.out.remark(note);
     }
     Ok(Exit::Done)

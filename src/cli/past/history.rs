@@ -68,7 +68,14 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         session.out.json(&view);
     } else {
         let mut document = Document::default();
-        history_text::add(&mut document, &session, &entries, &view, only.is_none());
+        history_text::add(
+            &mut document,
+            &session,
+            &entries,
+            &view,
+            only.is_none(),
+            service.map(|(_, name)| name.as_str()),
+        );
         candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
         session.out.print(&document);
     }

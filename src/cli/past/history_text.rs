@@ -15,13 +15,14 @@ use crate::out::{self, Document, Fit, Table, Text, Tone};
 const COLUMNS: [(&str, Fit); 4] =
     [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("EVENT", Fit::Whole), ("WHAT", Fit::Wrap)];
 
-/// If `names_groups`, the entries are of several groups.
+/// If `names_groups`, the entries are of several groups. With a `service`, what a change did to others is left out.
 pub(super) fn add(
     document: &mut Document,
     session: &Session,
     entries: &[HistoryEntry<'_>],
     view: &HistoryOutput,
     names_groups: bool,
+    service: Option<&str>,
 ) {
     if entries.is_empty() {
         document.say("no changes yet");
@@ -36,7 +37,9 @@ pub(super) fn add(
         let is_deploy =
             entry.change().and_then(|entry| entry.record.as_ref()).is_some_and(|record| record.plan.deploys_file());
         let what = match details.as_ref().map(|details| &details.units[..]) {
-            Some([only]) if is_deploy && !session.is_verbose => format!("{what} ({})", difference(only, false)),
+            Some([only]) if is_deploy && only.outcome == entry.outcome() && !session.is_verbose => {
+                format!("{what} ({})", difference(only, false))
+            }
             _ => what,
         };
         let by = if entry.by().is_empty() { String::new() } else { format!(" · {}", entry.describe_author()) };
@@ -47,7 +50,7 @@ pub(super) fn add(
             Text::from(what) + Tone::Quiet.of(by),
         ]);
         if let Some(details) = &details {
-            add_details(&mut table, session, details, true);
+            add_details(&mut table, session, details, service, true);
         }
     }
     document.table(table);
@@ -60,7 +63,7 @@ pub(super) fn add(
             result(&change.outcome),
             Text::from(&change.group),
         ]);
-        add_details(&mut table, session, change, false);
+        add_details(&mut table, session, change, service, false);
     }
     if !table.is_empty() {
         document.title("Only in the local log of this machine");
@@ -101,7 +104,7 @@ pub(super) fn result(word: &str) -> Text {
 }
 
 /// `is_in_row` is set if the row describes the change.
-fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, is_in_row: bool) {
+fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, service: Option<&str>, is_in_row: bool) {
     if session.is_verbose {
         table.below(Tone::Quiet.of(format!("id: {}", change.id)));
     }
@@ -112,7 +115,7 @@ fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, is_
         table.below(Text::from(format!("{}  {} by {}", when(session, Some(order.at)), order.order, order.by)));
     }
     let naming = session.out.naming();
-    let steps = change.units.iter().map(|step| {
+    let steps = change.units.iter().filter(|step| service.is_none_or(|name| step.service == name)).map(|step| {
         let is_short = naming == Naming::Short && step.service.ends_with(&step.member);
         ((&step.outcome, difference(step, session.is_verbose)), if is_short { &step.member } else { &step.service })
     });

@@ -21,9 +21,12 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 use crate::out::{self, Document, Fit, Table, Text, Tone};
+use pinnace_core::text::name_list::join_names;
 
 /// The number of newest candidates that are looked up at their registry.
 const LOOKED_UP: usize = 20;
+/// The most parts that the note of a revision names.
+const NAMED_PARTS: usize = 4;
 
 /// The rollback candidates of a service: what ran, what else it had, then immutable tags.
 #[derive(Default)]
@@ -77,7 +80,7 @@ impl Candidates {
 
     pub fn revisions(&self) -> Vec<HistoryRevision> {
         let revision = |row: &RollbackCandidate| {
-            let ListedRevision { id, difference, has_other_parts } = row.copy.revision()?.clone();
+            let ListedRevision { id, difference, has_other_parts, .. } = row.copy.revision()?.clone();
             Some(HistoryRevision {
                 id,
                 image: SpecImage::new(&row.editable_fields.image),
@@ -186,14 +189,17 @@ impl Candidates {
             notes.push(format!("registry: {}", candidate.available));
         }
         if is_verbose && !candidate.nodes.is_empty() {
-            notes.push(format!("ran on {}", candidate.nodes.join(",")));
+            notes.push(format!("the image ran on {}", candidate.nodes.join(",")));
         }
         if is_verbose {
             notes.push(format!("origin: {}", candidate.change.as_deref().unwrap_or(&candidate.source)));
         }
         let has_revisions =
             self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
-        if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.has_other_parts) {
+        let other_parts = row.copy.revision().map_or(&[][..], |revision| &revision.other_parts);
+        if !is_verbose && !other_parts.is_empty() {
+            notes.push(format!("differs in {}", join_names(other_parts, NAMED_PARTS)));
+        } else if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.has_other_parts) {
             notes.push(row.copy.describe().to_owned());
         }
         notes.retain(|note| !note.is_empty());

@@ -420,7 +420,7 @@ codes! {
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
         "Add `--last-deploy` to undo the deploy that changed them instead.";
         "the engine keeps one previous spec";
-    SkipsDeploy = "skips-deploy", "warning; info for a release or a previous spec that failed":
+    SkipsDeploy = "skips-deploy", "warning; info for a release, for a previous spec that failed, and if you name the change to undo":
         "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";
         "this goes back past 1.1, which may have worked";
         "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";
@@ -705,7 +705,7 @@ codes! {
         "changes and pins are not known: reading the journal's configs: GET /configs is refused (status 403)";
         "Allow the call in the proxy or authorization plugin in front of the engine, or use `--journal disk`.";
         "pinnace's journal";
-    ChangeUnfinished = "change-unfinished", "error":
+    ChangeUnfinished = "change-unfinished", "error; info if the plan ends that change":
         "An earlier change of this group is unfinished. The dry run of a deploy that would wait for it, or take it over, only names it.";
         "change shop#3 by root is not finished (running)";
         "Watch it, or finish it first: `pinnace resume CHANGE`.";

@@ -63,6 +63,8 @@ pub struct ListedRevision {
     pub difference: String,
     /// Set if it differs from the present revision in more than the image.
     pub has_other_parts: bool,
+    /// The names of those parts, as far as they are known.
+    pub other_parts: Vec<String>,
 }
 
 impl EngineCopy {

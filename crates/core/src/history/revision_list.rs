@@ -2,7 +2,9 @@
 
 use std::cmp::Reverse;
 
+use super::past::Past;
 use super::revision::{ID_DIGITS, ID_PREFIX};
+use super::revisions::revisions_in;
 use crate::history::{
     CandidateSource, EngineCopy, ImageRunOutcome, ListedRevision, Revision, RollbackCandidate, earlier, offered,
     revisions,
@@ -19,12 +21,14 @@ use crate::world::World;
 
 /// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
 pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
-    let (images, all) = (earlier(world, service, facts, now), revisions(world, service));
+    let images = earlier(world, service, facts, now);
+    let past = Past::of(world, service);
+    let all = revisions_in(&past);
     if all.is_empty() {
         return images;
     }
     let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|row| row.source == CandidateSource::Registry);
-    let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all)).collect();
+    let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all, &past)).collect();
     for seen in world.history(&GroupKey::of(service)).sightings_of(&service.id) {
         rows.extend(lost_row(seen, &all, &rows));
     }
@@ -43,7 +47,7 @@ pub fn newest_first(mut rows: Vec<RollbackCandidate>) -> Vec<RollbackCandidate> 
 }
 
 /// Returns a row for each revision with an image; the image itself if there is none.
-fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate> {
+fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<RollbackCandidate> {
     let own: Vec<usize> =
         (0..all.len()).filter(|at| same(&all[*at].editable_fields.image, &image.editable_fields.image)).collect();
     if own.is_empty() {
@@ -51,10 +55,11 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
     }
     let row = |at: &usize| {
         let (revision, is_now, is_alone) = (&all[*at], *at == 0, own.len() == 1);
-        let before = all.get(at + 1);
+        let before = past.revision_before(revision);
         let has_other_parts = !is_now && (image.is_now || all[0].has_other_parts(revision));
         let difference = before.map(|before| clean(&before.describe_change(revision))).unwrap_or_default();
-        let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, has_other_parts });
+        let other_parts = all[0].part_names(revision).iter().map(|name| clean(name)).collect();
+        let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, has_other_parts, other_parts });
         let mut row = RollbackCandidate { is_now, copy, ..image.clone() };
         // What is known of an image is not known of each template that it ran with.
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
@@ -93,6 +98,7 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
             id,
             difference: "its settings are gone".to_owned(),
             has_other_parts: true,
+            other_parts: Vec::new(),
         }),
         ..of_image.clone()
     })

@@ -88,7 +88,7 @@ fn shared_target(steps: &[&Step]) -> Option<String> {
     let short = |image: ImageRef| image.short(image.short(true).len() <= NAMED_IMAGE);
     let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), short);
     let target = |step: &&Step| match (step.parts_alone(), step.values(name)) {
-        (Some(parts), _) => format!("the earlier {parts}"),
+        (Some(_), _) => "the earlier settings".to_owned(),
         (None, _) if step.image().is_some_and(|image| image.keeps_image() && image.restores_settings()) => {
             "the earlier settings".to_owned()
         }

@@ -39,7 +39,8 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     let swarm = labelled();
     let operator = swarm.at("node-1");
     let shown = operator.run(&["node", "drain", "node-3", "--dry-run"]).await.exit(0);
-    for part in ["drain", "node-3", "stranded", "postgres-n2-a", "does not pace a drain", "cannot lose another"] {
+    for part in ["drain", "node-3", "stranded", "postgres-n2-a", "whatever `update_config` says", "cannot lose another"]
+    {
         assert!(shown.out.contains(part), "{part}: {}", shown.out);
     }
     assert!(operator.writes().is_empty());

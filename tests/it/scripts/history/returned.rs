@@ -274,7 +274,7 @@ async fn a_variable_that_was_rolled_back_is_named_without_its_value() {
     roll_back(&operator).await;
     assert_quiet(&swarm).await;
     let fix = operator.run(&["pins", "shop", "--permanent"]).await.exit(0);
-    assert_eq!(fix.out, "# api: undo in the stack file: environment SIM_BEHAVIOUR\n");
+    assert_eq!(fix.out, "# api: check that the stack file has the earlier environment SIM_BEHAVIOUR\n");
 
     deploy(&swarm, "1.0.0", &["A=1", BAD]).await;
     let back = status(&swarm).await.1["returned"].clone();
@@ -309,7 +309,9 @@ async fn a_failing_row_says_what_changed_with_it() {
     let fix = operator.run(&["pins", "shop", "--permanent"]).await.exit(0).out;
     let image = swarm.image("app:1.0.0").1;
     assert!(
-        fix.ends_with(&format!("image: {image}\n# api: undo in the stack file: environment SIM_BEHAVIOUR\n")),
+        fix.ends_with(&format!(
+            "image: {image}\n# api: check that the stack file has the earlier environment SIM_BEHAVIOUR\n"
+        )),
         "{fix}"
     );
 }

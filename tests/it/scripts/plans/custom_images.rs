@@ -220,7 +220,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     desk.press("esc P");
     desk.wait("the blocked plan", 10, |text| text.contains("Nothing to apply: errors block 3 services")).await;
     desk.press("a");
-    assert!(desk.text().contains("apply: every step has an error"), "{}", desk.text());
+    assert!(desk.text().contains("apply: the plan has an error"), "{}", desk.text());
     assert!(script.operator.calls().iter().all(|call| !call.is_write()), "nothing is posted");
     script.end().await;
 }

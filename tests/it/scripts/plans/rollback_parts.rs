@@ -69,14 +69,14 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     let plan = async |flags: &[&str]| operator.run(&[&["rollback", "site_web", "--dry-run"], flags].concat()).await;
     let out = plan(&["--settle", "0"]).await.exit(0).out;
     println!("{out}");
-    assert!(has_row(&out, "environment MODE restored (--without environment.MODE)"), "{out}");
-    assert!(has_row(&out, "to the earlier environment MODE, SIM_BEHAVIOUR") && !out.contains("-value"), "{out}");
+    assert!(has_row(&out, "environment MODE restored (unless --without environment.MODE)"), "{out}");
+    assert!(has_row(&out, "to the earlier settings") && !out.contains("-value"), "{out}");
     let time = |out: &str| out.lines().next().unwrap().split_once(" · about ").unwrap().1.to_owned();
     assert_ne!(time(&out), time(&plan(&["--settle", "600"]).await.out));
 
     let flags = ["--without", "environment.MODE", "--with", "all"];
     let out = plan(&flags).await.exit(0).out;
-    assert!(has_row(&out, "environment MODE stays (--with environment.MODE)"), "{out}");
+    assert!(has_row(&out, "environment MODE stays (unless --with environment.MODE)"), "{out}");
     assert!(plan(&["--with", "nosuch"]).await.exit(1).out.contains("choose among: environment.MODE"));
     plan(&["--image-only", "--with", "all"]).await.exit(2);
     operator.run(&[&["rollback", "site_web", "--ack", "--settle", "0"], &flags[..]].concat()).await.exit(0);
@@ -287,4 +287,34 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     desk.press("R");
     let is_whole = |line: &str| line.contains("▌◐ api") && line.contains("rolling back") && !line.contains('…');
     desk.wait("the last phase", 90, |text| text.lines().any(is_whole)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn undoing_a_change_names_the_later_one_that_goes_back_with_it() {
+    let (_swarm, operator) = site();
+    let plan = async |change: &str| operator.run(&["rollback", change, "--dry-run"]).await.exit(0);
+    operator.run(&["set", "site_web", "--env-add", "MODE=second-value", "--ack"]).await.exit(0);
+    assert!(!plan("site#1").await.has("came later"));
+
+    operator.run(&["set", "site_web", "--env-add", "POOL=20", "--ack"]).await.exit(0);
+    let said = plan("site#1").await;
+    assert!(said.has("POOL removed") && said.has("goes back past site#2, which came later"), "{said:?}");
+    assert!(!plan("site#2").await.has("came later"));
+
+    operator.run(&["rollback", "site#2"]).await.exit(0);
+    assert!(!plan("site#1").await.has("came later"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revision_differs_from_the_one_that_it_replaced() {
+    let (swarm, operator) = site();
+    for tag in ["1.0.0", "1.1.0", "1.0.0"] {
+        deploy(&swarm, "site_web", tag, &["MODE=second-value"], 60).await;
+    }
+    let history = operator.run(&["history", "site_web", "--json"]).await.json();
+    let mut differences: Vec<_> =
+        history["revisions"].as_array().unwrap().iter().map(|row| row["difference"].as_str()).collect();
+    differences.sort_unstable();
+    assert_eq!(differences, [None, Some("image 1.0.0 → 1.1.0"), Some("image 1.1.0 → 1.0.0")], "{history:#}");
+    assert!(operator.run(&["history", "site_web"]).await.has("differs in MODE"));
 }

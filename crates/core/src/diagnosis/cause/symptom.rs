@@ -1,6 +1,7 @@
 //! What the engine shows of a service's trouble, in one line.
 
 use super::trouble::Trouble;
+use crate::reference::{apart, same};
 use crate::swarm::reason::{Reason, reports_exit, reports_full_disk};
 use crate::swarm::{HealthState, NodeId, NodeState, Service, TaskState};
 use crate::text::clean;
@@ -189,7 +190,13 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
     let has_recovered = health.has_recovered() || (trouble.is_replaced && trouble.is_over());
-    let when = if trouble.is_replaced { "before its last update" } else { "lately" };
+    let when = if !trouble.is_replaced {
+        "lately".to_owned()
+    } else if same(&task.image, service.image()) {
+        "with earlier settings".to_owned()
+    } else {
+        format!("with the earlier image {}", apart(&task.image, service.image()).0)
+    };
     let lead = match (health.is_up_again(), has_recovered) {
         (true, _) => "too early to tell; ",
         (false, true) => "recovered; ",

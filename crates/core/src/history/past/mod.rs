@@ -18,6 +18,7 @@ use super::earlier_fields::{fields_after, fields_before};
 use super::{CandidateSource, Revision, RollbackTarget};
 use crate::journal::GroupHistory;
 use crate::reference::same;
+use crate::swarm::ChangeId;
 use crate::swarm::{GroupKey, Service, Task, with_image};
 use crate::world::World;
 
@@ -51,6 +52,22 @@ impl<'a> Past<'a> {
     /// Returns the revision of a deploy if it has a copy, without a verdict.
     pub(super) fn copy_of(&self, deploy: &Deploy<'_>) -> Option<&Revision> {
         if let Template::Copy(at) = deploy.template { Some(&self.copies[at].revision) } else { None }
+    }
+
+    /// Returns the revision that the service had before it last got this one, as far as there are copies.
+    pub(super) fn revision_before(&self, revision: &Revision) -> Option<&Revision> {
+        let id = revision.id();
+        let copies = self.deploys.iter().filter_map(|deploy| self.copy_of(deploy));
+        copies.skip_while(|copy| copy.id() != id).find(|copy| copy.id() != id)
+    }
+
+    /// Returns the newest deploy after a change that still stands; `None` if the service has what that change left.
+    pub(crate) fn standing_after(&self, change: &ChangeId) -> Option<&Deploy<'a>> {
+        let is_of_change = |deploy: &Deploy<'_>| deploy.change.is_some_and(|own| own.entry.ticket.change == *change);
+        let later = &self.deploys[..self.deploys.iter().position(is_of_change)?];
+        later
+            .iter()
+            .find(|deploy| deploy.replaces_tasks() && deploy.rollback.is_none() && self.rollback_of(deploy).is_none())
     }
 
     /// Returns the last deploy that replaced the tasks; `None` if it left no trace, or if Docker's own rollback came after it.

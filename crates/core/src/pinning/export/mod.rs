@@ -229,7 +229,7 @@ impl<'a> FixInput<'a> {
                 continue;
             };
             let name = clean(&if fix.form == FixFormat::StackFile { member_of(service) } else { service.name.clone() });
-            let note = format!("{name}: undo in {source}: {}", clean(&restored.parts.join(" · ")));
+            let note = format!("{name}: check that {source} has the earlier {}", clean(&restored.parts.join(" · ")));
             if takes_comments {
                 format!("{}\n# {note}", fix.text).trim_start().clone_into(&mut fix.text);
             }

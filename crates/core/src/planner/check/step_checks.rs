@@ -14,7 +14,7 @@ use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 use crate::text::command::Command;
-use crate::text::{Hint, quoted};
+use crate::text::quoted;
 use crate::timeline::{JobState, Workload};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
@@ -148,9 +148,9 @@ fn circumstances(
         found.extend(planned_update::owner(input.group, service, &target));
     }
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
-        let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
-        let finding = input.finding(Severity::Info, Code::WillBeOverwritten, message);
-        found.push(finding.hint(Hint::permanent_fix(&input.group.name) + " what to change there"));
+        let message =
+            "if the bad settings are in the stack file, correct them there too, or the next deploy brings them back";
+        found.push(input.finding(Severity::Info, Code::WillBeOverwritten, message));
     }
     found
 }

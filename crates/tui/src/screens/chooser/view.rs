@@ -259,7 +259,8 @@ fn of_revision(cluster: &ClusterState, group: &GroupKey, row: &RollbackCandidate
         EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(format!("revision {}", revision.id)),
         EngineCopy::Kept(revision) => Some(format!("revision {}: {}", revision.id, revision.difference)),
     });
-    let nodes = if row.nodes.is_empty() { String::new() } else { format!("; ran on {}", row.nodes.join(", ")) };
+    let nodes =
+        if row.nodes.is_empty() { String::new() } else { format!("; the image ran on {}", row.nodes.join(", ")) };
     remarks.push(row.source.describe(cluster.world.history(group)) + &nodes);
     remarks.extend(row.digest.is_none().then(|| "digest not known: the tag may name another image now".to_owned()));
     remarks

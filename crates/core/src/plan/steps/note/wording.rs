@@ -186,7 +186,7 @@ impl Note {
             Self::NoTaskMoves => "no task starts or stops".into(),
             Self::TasksStopAtOnce { count, is_upper_bound } => {
                 let most = if *is_upper_bound { "up to " } else { "" };
-                format!("{most}{}; `update_config` does not pace a drain", counted(*count, "task stops", "tasks stop"))
+                format!("{most}{} at once, whatever `update_config` says", counted(*count, "task stops", "tasks stop"))
             }
             Self::StopsBeforeReplacement => "each stops before its replacement starts; the engine chooses the other node".into(),
             Self::StaysManager(votes) => format!("it stays a manager: if the machine is then stopped, {}", votes.describe()),
@@ -204,7 +204,7 @@ impl Note {
             Self::LabelsLost(labels) => format!("its labels are lost: {}", join_names(labels, NAMED)),
             Self::HasNoVote(votes) => format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members),
             Self::NodeTakesNoTasks(standing) => format!("the node is {standing}: no task starts or stops now"),
-            Self::Evicts => "tasks that no longer fit stop together; `update_config` does not pace that".into(),
+            Self::Evicts => "tasks that no longer fit stop at once, whatever `update_config` says".into(),
             Self::RestartDelay => "a replacement starts after its restart delay, even if the old task still stops".into(),
         }
     }

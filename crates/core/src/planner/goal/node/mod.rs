@@ -367,7 +367,7 @@ mod tests {
         ] {
             assert_eq!(fate(name), wanted, "{name}");
         }
-        assert!(step.effect_texts()[0].starts_with("up to 10 tasks stop;"), "{:?}", step.effect_texts());
+        assert!(step.effect_texts()[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.effect_texts());
         assert!(
             step.effect_texts().last().unwrap().ends_with("2 of 3 managers remain, and the swarm cannot lose another")
         );
@@ -421,7 +421,7 @@ mod tests {
         let told = |plan: &Plan| (plan.steps[0].effect, plan.steps[0].notes.clone(), plan.steps[0].forecast_lines());
         assert_eq!(told(&between), told(&running));
         let step = &between.steps[0];
-        assert!(step.effect_texts()[0].starts_with("up to 2 tasks stop;"), "{:?}", step.effect_texts());
+        assert!(step.effect_texts()[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.effect_texts());
         // What the plan says to move is what the change waits for.
         let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
@@ -701,7 +701,7 @@ mod tests {
             let step = &now.steps[0];
             let fates: Vec<_> = step.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
             assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
-            assert!(step.effect_texts()[0].starts_with("3 tasks stop;"), "{:?}", step.effect_texts());
+            assert!(step.effect_texts()[0].starts_with("3 tasks stop at once"), "{:?}", step.effect_texts());
             assert!(now.findings.iter().any(|finding| finding.is(Code::TaskStranded)), "{:?}", now.findings);
             assert_eq!(moved(&before, &now, &world), None, "{state:?}");
         }

@@ -5,9 +5,11 @@ use crate::history::{CandidateSource, RollbackTarget};
 use crate::history::{revision_of, skipped};
 use crate::image::registry::FactQuery;
 use crate::plan::Note;
+use crate::plan::Step;
 use crate::planner::goal::releases::release_age;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, is_named};
+use crate::swarm::ChangeId;
 use crate::swarm::Service;
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -72,4 +74,20 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     };
     let message = format!("this goes back past {what}, which may have worked");
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));
+}
+
+/// Names the later deploy that the last step takes back too, when the operator asked to undo a change.
+pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
+    let past = input.past(service);
+    let Some(later) = past.standing_after(change) else { return };
+    let restores_parts = draft.steps.last().and_then(Step::image).is_some_and(|step| step.restored_parts().is_some());
+    if later.images().is_none() && !restores_parts {
+        return;
+    }
+    let name = match later.change {
+        Some(own) => own.entry.ticket.name(),
+        None => format!("another tool's update from {} ago", age(input.now.since(later.at))),
+    };
+    let message = format!("this also goes back past {name}, which came later");
+    draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
 }

@@ -121,6 +121,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         } else {
             roll_back(input, draft, service, way);
         }
+        if let Some(RollbackChoice::Change(change)) = to {
+            distance::name_later_deploy(input, draft, service, change);
+        }
         if to.is_none() {
             draft.findings.extend(draft.steps.last().and_then(|step| edits::left_by(input, service, step)));
         }
