@@ -102,11 +102,9 @@ impl Stack {
         wait_for("the next task", 60, || {
             Some(self.docker(&containers)).filter(|now| !now.is_empty() && *now != killed)
         });
-        // Until a task has outlived it, the kill counts as a crash of the revision.
-        wait_for("its recovery", 120, || {
-            let history = self.program.run(&["history", &self.service(), "--json"]).exit(0).json();
-            (history["candidates"][0]["result"] == "running").then_some(())
-        });
+        wait_for("its recovery", 120, || (self.program.run(&["why", &self.service()]).code == Some(0)).then_some(()));
+        // The kill counts as a crash of the revision until a task has lived twice as long, which `wait` waits for.
+        self.program.run(&["wait", &self.service(), "--read-only"]).exit(0);
         self.running_id()
     }
 
@@ -302,7 +300,10 @@ fn a_tag_whose_node_lacked_the_image_has_not_run_there() {
     }
     stack.deploy_on(&image, "node.hostname == node-2", &["--unverified"]).exit(1);
     let listed = stack.program.run(&["history", &stack.service(), "--json"]).exit(0).json();
-    let is_moved = |row: &&Value| row["image"] == image && row["difference"] == "placement constraints";
+    let is_moved = |row: &&Value| {
+        row["image"] == image
+            && row["difference"].as_str().is_some_and(|words| words.ends_with("→ dev · placement constraints"))
+    };
     let moved = listed["revisions"].as_array().unwrap().iter().find(is_moved).unwrap();
     assert_eq!(moved["result"], "failed", "{listed:#}");
 }

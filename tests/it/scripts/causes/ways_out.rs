@@ -238,3 +238,28 @@ async fn an_image_that_worked_again_when_it_was_replaced_has_not_failed() {
     let said = operator.run(&["rollback", "s_api", "--dry-run"]).await.exit(0);
     assert!(said.has("app:2") && !said.has("failed here"), "{said:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_revision_that_worked_again_when_it_was_replaced_has_not_failed() {
+    let mut blamed = Vec::new();
+    for lived in [0, 5, 10, 15, 25, 40] {
+        let incident = Incident::of(&WORLD.replace("replicas = 3", "replicas = 1"));
+        let operator = incident.swarm.at("node-1");
+        operator.run(&["set", "s_api", "--env-add", "MODE=1", "--settle", "1"]).await.exit(0);
+        pass(lived).await;
+        incident.swarm.sim.with(|world| world.crash_tasks("s_api"));
+        pass(1).await;
+        let crashed = Instant::now();
+        while operator.run(&["status"]).await.code != Some(0) {
+            assert!(crashed.elapsed().as_secs() < 120, "it never runs again");
+            pass(1).await;
+        }
+        operator.run(&["wait", "s_api", "--read-only"]).await.exit(0);
+        operator.run(&["set", "s_api", "--env-add", "MODE=2", "--settle", "1", "--ack"]).await.exit(0);
+        let said = operator.run(&["rollback", "s_api", "--dry-run"]).await;
+        if said.has("failed here") {
+            blamed.push(lived);
+        }
+    }
+    assert!(blamed.is_empty(), "{blamed:?}");
+}
