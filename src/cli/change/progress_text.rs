@@ -232,7 +232,8 @@ impl ProgressPrinter<'_> {
             let what = match (&step.wait, step.phases.last()) {
                 (Some(wait), _) => wait.standalone(),
                 (None, Some((StepPhase::Settle, _))) => "watching for crashes".to_owned(),
-                _ => "still updating".to_owned(),
+                _ if step.state == StepState::Updating => "still updating".to_owned(),
+                _ => continue,
             };
             waits.entry(what).or_default().push(self.name(at));
         }
