@@ -12,6 +12,7 @@ use crate::model::clusters::ClusterId;
 use crate::msg::Effect;
 use crate::prompts::TextDialog;
 use crate::widgets::hint;
+use pinnace_core::text::sentence::statement;
 
 #[derive(Clone, Debug)]
 pub struct LoginCheck {
@@ -34,7 +35,7 @@ impl LoginCheck {
     }
 
     pub(crate) fn refused(&self, model: &Model, problem: &Problem) -> TextDialog {
-        let mut lines = vec![clean(&problem.why)];
+        let mut lines = vec![statement(&clean(&problem.why))];
         if !problem.hint.is_empty() {
             lines.push(hint::text(&problem.hint, model, KeyContext::Help));
         }
