@@ -135,18 +135,20 @@ impl World {
 
     /// Returns true if a node meets all constraints.
     pub(super) fn meets(node: &Node, constraints: &[Constraint]) -> bool {
+        const NODE_LABEL: &str = "node.labels.";
         constraints.iter().all(|constraint| {
-            let own = match constraint.key.as_str() {
+            let own = match constraint.key.to_ascii_lowercase().as_str() {
                 "node.id" => Some(node.id.as_ref()),
                 "node.hostname" => Some(node.hostname.as_str()),
                 "node.role" => Some(node.role.as_str()),
                 "node.platform.os" => Some("linux"),
                 "node.platform.arch" => Some(node.architecture.as_str()),
-                key => match (key.strip_prefix("node.labels."), key.starts_with("engine.labels.")) {
-                    (Some(label), _) => Some(node.labels.get(label).map_or("", String::as_str)),
-                    (None, true) => Some(""),
-                    (None, false) => None,
-                },
+                // Only the label's own name is compared with case.
+                key if key.starts_with(NODE_LABEL) => {
+                    Some(node.labels.get(&constraint.key[NODE_LABEL.len()..]).map_or("", String::as_str))
+                }
+                key if key.starts_with("engine.labels.") => Some(""),
+                _ => None,
             };
             own.is_some_and(|own| own.eq_ignore_ascii_case(&constraint.value) == constraint.equal)
         })
