@@ -175,6 +175,19 @@ async fn the_hints_about_a_constraint_that_no_node_meets_work() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_hinted_labels_meet_all_constraints_that_a_plan_adds() {
+    let incident = Incident::of(WORLD);
+    let operator = incident.swarm.at("node-1");
+    let add = |rule| ["set", "s_api", "--constraint-add", "node.labels.disk==ssd", "--constraint-add", rule];
+    assert!(!operator.run(&add("node.hostname==nowhere")).await.exit(1).has("node label"));
+
+    let refused = operator.run(&add("Node.Labels.zone==a")).await.exit(1);
+    assert!(refused.has("`pinnace node label NODE disk=ssd zone=a`"), "{refused:?}");
+    operator.run(&["node", "label", "node-2", "disk=ssd", "zone=a"]).await.exit(0);
+    operator.run(&add("Node.Labels.zone==a")).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_canary_is_not_blamed_for_an_earlier_crash() {
     let incident = Incident::of(WORLD);
     let operator = incident.swarm.at("node-1");
@@ -209,13 +222,25 @@ async fn a_new_service_that_ran_until_a_drain_has_not_failed() {
 #[tokio::test(start_paused = true)]
 async fn the_console_says_what_to_do_about_a_refused_login() {
     let (incident, mut operator) = paused_for_a_login().await;
-    log_in(&mut operator, &incident.swarm, WRONG_LOGIN);
+    let folder = tempfile::tempdir().unwrap();
+    let docker_login = |login: &str| {
+        let config = json!({ "auths": { "login.example": { "auth": login } } });
+        std::fs::write(folder.path().join("config.new"), config.to_string()).unwrap();
+        std::fs::rename(folder.path().join("config.new"), folder.path().join("config.json")).unwrap();
+    };
+    docker_login(WRONG_LOGIN);
+    let logins = CredentialStore::read(folder.path());
+    operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&incident.swarm.sim), logins);
     let mut desk = crate::scripts::keys::Desk::open(&operator, (160, 50));
     wait_for_footer(&mut desk, "K send login").await;
     desk.press("K");
     desk.wait("the refusal", 10, |text| text.contains("registry login of s_api") && text.contains("log in again"))
         .await;
     assert!(operator.writes().iter().all(|call| call.service().is_none()));
+
+    docker_login(LOGIN);
+    desk.press("esc K");
+    desk.wait("the plan", 10, |text| text.contains("yours is sent") && text.contains("preview")).await;
 }
 
 #[tokio::test(start_paused = true)]

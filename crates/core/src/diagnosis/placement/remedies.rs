@@ -10,8 +10,8 @@ use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::reference::short;
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage, impossible,
-    member_of, share_slot,
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage,
+    demanded_label, impossible, member_of, share_slot,
 };
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -255,7 +255,7 @@ impl<'a> RemedySearch<'a> {
         }
         if let Some(judged) = self.refused_only(lacks_label).next() {
             let labels = judged.refusals.iter().filter_map(|refusal| match refusal {
-                Refusal::Constraint(text) => label(text),
+                Refusal::Constraint(text) => demanded_label(text),
                 _ => None,
             });
             let labels: Vec<String> = labels.collect();
@@ -448,7 +448,7 @@ fn is_about_label(constraint: &str) -> bool {
 }
 
 fn lacks_label(refusal: &Refusal) -> bool {
-    matches!(refusal, Refusal::Constraint(text) if label(text).is_some())
+    matches!(refusal, Refusal::Constraint(text) if demanded_label(text).is_some())
 }
 
 /// Joins the names of nodes; `None` without any.
@@ -461,13 +461,4 @@ fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> 
 fn node_argument(judged: &JudgedNode<'_>) -> String {
     let Node { id, hostname, .. } = judged.node;
     if judged.name == *hostname { hostname.clone() } else { id.to_string() }
-}
-
-/// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.
-fn label(constraint: &str) -> Option<String> {
-    let (key, value) = constraint.split_once("==")?;
-    let prefix = "node.labels.";
-    let key = key.trim();
-    let is_label = key.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix));
-    is_label.then(|| format!("{}={}", &key[prefix.len()..], value.trim()))
 }

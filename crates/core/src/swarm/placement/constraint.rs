@@ -59,6 +59,13 @@ pub(crate) fn compared_value<'a>(node: &'a Node, constraint: &str) -> Option<&'a
     })
 }
 
+/// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.
+pub(crate) fn demanded_label(constraint: &str) -> Option<String> {
+    let Constraint { key, equal, value } = Constraint::parse(constraint)?;
+    let (prefix, name) = key.split_at_checked(NODE_LABEL.len())?;
+    (equal && prefix.eq_ignore_ascii_case(NODE_LABEL)).then(|| format!("{name}={value}"))
+}
+
 /// Returns a label's value; an absent label is compared like an empty one.
 fn label<'a>(labels: &'a BTreeMap<String, String>, name: &str) -> &'a str {
     labels.get(name).map_or("", String::as_str)

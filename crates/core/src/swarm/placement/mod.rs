@@ -8,7 +8,7 @@ mod constraint;
 use std::collections::BTreeMap;
 use std::fmt;
 
-pub(crate) use constraint::compared_value;
+pub(crate) use constraint::{compared_value, demanded_label};
 use serde_json::Value;
 
 use super::{EditableFields, Node, NodeId, PLATFORMS, Port, Service, ServiceId, Task, TaskState};

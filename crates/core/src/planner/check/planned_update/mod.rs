@@ -11,7 +11,7 @@ use crate::reference::is_equivalent;
 use crate::swarm::rollout_end::is_left_over;
 use crate::swarm::{
     Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeId, NodeLoads, NodeState,
-    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, impossible,
+    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, demanded_label, impossible,
 };
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -105,10 +105,11 @@ fn placement_remedy(service: &Service, present: Option<&Service>, impossible: &[
     } else {
         "correct the constraint".to_owned()
     };
-    let label = unmet.first().and_then(|constraint| constraint.strip_prefix("node.labels."));
-    let Some((key, value)) = label.and_then(|label| label.split_once("==")) else { return remedy };
-    let add = Command::LabelNode("NODE".to_owned(), vec![format!("{}={}", key.trim(), value.trim())]);
-    format!("{remedy}; or label a node: {add}")
+    let labels: Vec<String> = unmet.iter().filter_map(|constraint| demanded_label(constraint)).collect();
+    if labels.is_empty() || impossible.iter().any(|(constraint, _)| demanded_label(constraint).is_none()) {
+        return remedy;
+    }
+    format!("{remedy}; or label a node: {}", Command::LabelNode("NODE".to_owned(), labels))
 }
 
 /// Reports candidate nodes that take no new tasks: an update would stop the old task there and never start
