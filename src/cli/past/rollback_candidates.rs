@@ -80,7 +80,7 @@ impl Candidates {
 
     pub fn revisions(&self) -> Vec<HistoryRevision> {
         let revision = |row: &RollbackCandidate| {
-            let ListedRevision { id, difference, has_other_parts, .. } = row.copy.revision()?.clone();
+            let ListedRevision { id, difference, other_parts } = row.copy.revision()?.clone();
             Some(HistoryRevision {
                 id,
                 image: SpecImage::new(&row.editable_fields.image),
@@ -88,7 +88,7 @@ impl Candidates {
                 last: row.last,
                 result: row.fared.label().to_owned(),
                 difference: Some(difference).filter(|words| !words.is_empty()),
-                has_other_parts,
+                has_other_parts: other_parts.is_some(),
             })
         };
         self.rows.iter().filter_map(revision).collect()
@@ -99,7 +99,7 @@ impl Candidates {
         let now = session.cluster.docker.clock().now();
         let is_listed = |row: &&RollbackCandidate| session.is_verbose || row.source != CandidateSource::Registry;
         let has_revisions =
-            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
+            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.other_parts.is_some()));
         let columns = [
             ("IMAGE", Fit::Image),
             ("REVISION", Fit::Whole),
@@ -195,11 +195,11 @@ impl Candidates {
             notes.push(format!("origin: {}", candidate.change.as_deref().unwrap_or(&candidate.source)));
         }
         let has_revisions =
-            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.has_other_parts));
-        let other_parts = row.copy.revision().map_or(&[][..], |revision| &revision.other_parts);
+            self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.other_parts.is_some()));
+        let other_parts = row.copy.revision().and_then(|revision| revision.other_parts.as_deref()).unwrap_or_default();
         if !is_verbose && !other_parts.is_empty() {
             notes.push(format!("differs in {}", join_names(other_parts, NAMED_PARTS)));
-        } else if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.has_other_parts) {
+        } else if is_verbose || row.copy.revision().map_or(has_revisions, |revision| revision.other_parts.is_some()) {
             notes.push(row.copy.describe().to_owned());
         }
         notes.retain(|note| !note.is_empty());

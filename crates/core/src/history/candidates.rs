@@ -61,10 +61,9 @@ pub struct ListedRevision {
     pub id: String,
     /// Its difference from the revision before it, in words; empty for the oldest one that has a copy.
     pub difference: String,
-    /// Set if it differs from the present revision in more than the image.
-    pub has_other_parts: bool,
-    /// The names of those parts, as far as they are known.
-    pub other_parts: Vec<String>,
+    /// The parts besides the image in which it differs from the present revision; `None` if there are none. The list is empty
+    /// if their names are not known.
+    pub other_parts: Option<Vec<String>>,
 }
 
 impl EngineCopy {

@@ -58,8 +58,8 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
         let before = past.revision_before(revision);
         let has_other_parts = !is_now && (image.is_now || all[0].has_other_parts(revision));
         let difference = before.map(|before| clean(&before.describe_change(revision))).unwrap_or_default();
-        let other_parts = all[0].part_names(revision).iter().map(|name| clean(name)).collect();
-        let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, has_other_parts, other_parts });
+        let other_parts = has_other_parts.then(|| all[0].part_names(revision).iter().map(|name| clean(name)).collect());
+        let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, other_parts });
         let mut row = RollbackCandidate { is_now, copy, ..image.clone() };
         // What is known of an image is not known of each template that it ran with.
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
@@ -97,8 +97,7 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
         copy: EngineCopy::Lost(ListedRevision {
             id,
             difference: "its settings are gone".to_owned(),
-            has_other_parts: true,
-            other_parts: Vec::new(),
+            other_parts: Some(Vec::new()),
         }),
         ..of_image.clone()
     })

@@ -87,15 +87,16 @@ impl Plan {
 fn shared_target(steps: &[&Step]) -> Option<String> {
     let short = |image: ImageRef| image.short(image.short(true).len() <= NAMED_IMAGE);
     let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), short);
-    let target = |step: &&Step| match (step.parts_alone(), step.values(name)) {
-        (Some(_), _) => "the earlier settings".to_owned(),
-        (None, _) if step.image().is_some_and(|image| image.keeps_image() && image.restores_settings()) => {
-            "the earlier settings".to_owned()
-        }
-        (None, Values { from, to }) if from == to && step.image().is_some_and(|image| !image.keeps_image()) => {
+    let restores_only_settings = |step: &Step| {
+        step.parts_alone().is_some()
+            || step.image().is_some_and(|image| image.keeps_image() && image.restores_settings())
+    };
+    let target = |step: &&Step| match step.values(name) {
+        _ if restores_only_settings(step) => "the earlier settings".to_owned(),
+        Values { from, to } if from == to && step.image().is_some_and(|image| !image.keeps_image()) => {
             format!("another build of {to}")
         }
-        (None, Values { to, .. }) => to,
+        Values { to, .. } => to,
     };
     let first = target(steps.first()?);
     steps.iter().all(|step| target(step) == first).then(|| clean(&first))

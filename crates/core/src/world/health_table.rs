@@ -104,10 +104,17 @@ impl World {
         service.is_rollout_paused() && self.timeline(service).workload == Workload::Server
     }
 
+    /// Returns whether Docker has paused an update whose new tasks have worked since.
+    pub(crate) fn has_recovered_in_pause(&self, service: &Service) -> bool {
+        self.can_finish_update(service)
+            && self.timeline(service).has_recovered()
+            && !self.errs_since_deploy(&service.id)
+    }
+
     /// Returns whether the update of a service goes on only if an operator continues it, though its new tasks work.
     pub fn is_halted(&self, service: &Service) -> bool {
         matches!(self.state(&service.id), HealthState::Held | HealthState::HeldLong)
-            || (self.can_finish_update(service) && self.timeline(service).has_recovered())
+            || self.has_recovered_in_pause(service)
     }
 
     /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.

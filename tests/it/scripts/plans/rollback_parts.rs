@@ -300,6 +300,8 @@ async fn undoing_a_change_names_the_later_one_that_goes_back_with_it() {
     let said = plan("site#1").await;
     assert!(said.has("POOL removed") && said.has("goes back past site#2, which came later"), "{said:?}");
     assert!(!plan("site#2").await.has("came later"));
+    let kept = operator.run(&["rollback", "site#1", "--without", "environment.POOL", "--dry-run"]).await.exit(0);
+    assert!(kept.has("POOL stays") && !kept.has("came later"), "{kept:?}");
 
     operator.run(&["rollback", "site#2"]).await.exit(0);
     assert!(!plan("site#1").await.has("came later"));

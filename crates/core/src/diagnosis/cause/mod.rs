@@ -76,10 +76,7 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
         let mended = worded.iter().find(|worded| !is_by_deploy || worded.suspect.kind == SuspectKind::Deploy);
         diagnosis.next = mended.map(|worded| worded.next.clone());
     }
-    if world.can_finish_update(service)
-        && world.timeline(service).has_recovered()
-        && !world.errs_since_deploy(&service.id)
-    {
+    if world.has_recovered_in_pause(service) {
         let text = "its new tasks work now, so finish the update";
         diagnosis.next = Some(step(text, Command::FinishUpdate(service.name.clone())));
     }

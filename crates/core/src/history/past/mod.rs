@@ -18,8 +18,7 @@ use super::earlier_fields::{fields_after, fields_before};
 use super::{CandidateSource, Revision, RollbackTarget};
 use crate::journal::GroupHistory;
 use crate::reference::same;
-use crate::swarm::ChangeId;
-use crate::swarm::{GroupKey, Service, Task, with_image};
+use crate::swarm::{ChangeId, GroupKey, PartKey, Service, Task, with_image};
 use crate::world::World;
 
 pub(crate) struct Past<'a> {
@@ -59,6 +58,12 @@ impl<'a> Past<'a> {
         let id = revision.id();
         let copies = self.deploys.iter().filter_map(|deploy| self.copy_of(deploy));
         copies.skip_while(|copy| copy.id() != id).find(|copy| copy.id() != id)
+    }
+
+    /// Returns whether a deploy has changed a part besides the image, or may have, since its copies are gone.
+    pub(crate) fn may_have_changed(&self, deploy: &Deploy<'_>, part: &PartKey) -> bool {
+        let copies = self.copy_of(deploy).and_then(|after| Some((self.revision_before(after)?, after)));
+        copies.is_none_or(|(before, after)| before.differences(after).iter().any(|changed| changed.key == part))
     }
 
     /// Returns the newest deploy after a change that still stands; `None` if the service has what that change left.

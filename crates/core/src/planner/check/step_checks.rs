@@ -148,8 +148,7 @@ fn circumstances(
         found.extend(planned_update::owner(input.group, service, &target));
     }
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
-        let message =
-            "if the bad settings are in the stack file, correct them there too, or the next deploy brings them back";
+        let message = "if the stack file has the settings that this undoes, correct them there too, or the next deploy brings them back";
         found.push(input.finding(Severity::Info, Code::WillBeOverwritten, message));
     }
     found

@@ -47,7 +47,7 @@ impl Choice {
 
 /// Returns the id of a row's revision if it has other parts than the present one.
 pub(super) fn other_revision(row: &RollbackCandidate) -> Option<&str> {
-    row.copy.revision().filter(|revision| revision.has_other_parts).map(|revision| revision.id.as_str())
+    row.copy.revision().filter(|revision| revision.other_parts.is_some()).map(|revision| revision.id.as_str())
 }
 
 #[derive(Clone, Debug, Default)]

@@ -80,8 +80,10 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
 pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
     let past = input.past(service);
     let Some(later) = past.standing_after(change) else { return };
-    let restores_parts = draft.steps.last().and_then(Step::image).is_some_and(|step| step.restored_parts().is_some());
-    if later.images().is_none() && !restores_parts {
+    let Some(step) = draft.steps.last().and_then(Step::image).filter(|step| step.service == service.id) else { return };
+    let undoes_image = later.images().is_some() && !step.keeps_image();
+    let undoes_part = step.other_parts().iter().any(|part| past.may_have_changed(later, &part.key));
+    if !undoes_image && !undoes_part {
         return;
     }
     let name = match later.change {
