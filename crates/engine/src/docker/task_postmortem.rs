@@ -140,7 +140,7 @@ fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -
     found.last_words = Ok(tail.last_words());
     let activity = tail.activity(&own, log.len() < asked as usize);
     if found.is_running {
-        found.errors = tail.errors(&activity);
+        found.errors = tail.errors(&own, &activity);
     }
     Ok((activity, tail.is_mostly_trace()))
 }

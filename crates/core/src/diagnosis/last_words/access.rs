@@ -1,89 +1,279 @@
-//! The request that a line of an access log reports.
+//! The request that a line of an access log reports. The status is read from its place in the format, so a visitor who writes one
+//! into a path or a header changes nothing.
 
-use std::sync::LazyLock;
+use serde_json::Value;
 
-use regex::Regex;
+use super::fields::Fields;
+use super::level::{Token, header};
+
+const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
+/// What health checks and monitors ask for: the first or the last segment of the path.
+const PROBES: &str =
+    "health healthz healthcheck health_check health-check _health livez live readyz ready ping up metrics";
+
+const STATUS: &str = "DownstreamStatus res.statusCode res.status response.status response.status_code http.response.status_code \
+                      http.status_code httpRequest.status statusCode StatusCode status_code response_code status";
+const METHOD: &str = "RequestMethod method request_method req.method request.method http.request.method http.method httpRequest.requestMethod";
+const PATH: &str =
+    "RequestPath path uri url request_uri req.url request.uri request.path url.path http.url httpRequest.requestUrl";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
     /// The method and the path, without the query; empty if the line has only a status.
     pub target: String,
     pub status: u16,
+    /// Set if the format is that of a proxy.
+    pub is_of_proxy: bool,
 }
 
 impl Request {
-    pub(super) fn has_failed(&self) -> bool {
-        self.status >= 500
+    fn new(method: &str, address: &str, status: u16) -> Self {
+        let host_and_path = address.split_once("://").filter(|_| !address.starts_with('/')).map(|(_, rest)| rest);
+        let path = host_and_path.map_or(address, |rest| rest.find('/').map_or("/", |at| &rest[at..]));
+        let path = path.split(['?', '"']).next().unwrap_or_default();
+        Self { target: format!("{method} {path}"), status, is_of_proxy: false }
     }
 
-    /// Returns the target without the segments of its path that may be ids.
-    pub(super) fn route(&self) -> String {
-        let segments = self.target.split('/').filter(|segment| !segment.contains(|c: char| c.is_ascii_digit()));
-        segments.collect::<Vec<_>>().join("/")
+    /// `sent` is what a visitor has sent as the first line of a request.
+    fn sent_as(sent: &str, status: u16) -> Self {
+        let mut words = sent.split(' ');
+        match words.next().zip(words.next()) {
+            Some((method, address)) if METHODS.contains(&method) => Self::new(method, address, status),
+            _ => Self::without_target(status),
+        }
+    }
+
+    fn without_target(status: u16) -> Self {
+        Self { target: String::new(), status, is_of_proxy: false }
+    }
+
+    /// Any visitor gets 501 for an unknown method, and 505 for an unknown version.
+    pub fn has_failed(&self) -> bool {
+        self.status >= 500 && !matches!(self.status, 501 | 505)
+    }
+
+    /// Iterates over the method and the segments of the path that are no ids.
+    pub fn route(&self) -> impl Iterator<Item = &str> {
+        self.target.split('/').filter(|segment| !segment.contains(|c: char| c.is_ascii_digit()))
+    }
+
+    pub fn is_probe(&self) -> bool {
+        let mut segments = self.target.split('/').skip(1).filter(|segment| !segment.is_empty());
+        let ends = [segments.next(), segments.last()];
+        ends.into_iter().flatten().any(|segment| PROBES.split(' ').any(|probe| probe == segment))
     }
 }
 
-struct Patterns {
-    /// The formats that have all three in a fixed order.
-    whole: [Regex; 2],
-    status: Regex,
-    method: Regex,
-    path: Regex,
+fn status(token: &str) -> Option<u16> {
+    let digits = token.trim_matches(['[', ']', '(', ')', ':', ',']);
+    digits.parse().ok().filter(|status| digits.len() == 3 && (100..600).contains(status))
 }
 
-const METHOD: &str = r"\b(?<method>GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)\b";
-const PATH: &str = r"(?<path>/[!#-+\--9:;=@-~]*)";
-const STATUS: &str = r"(?<status>[1-5][0-9]{2})";
+pub(super) fn of_text(line: &str) -> Option<Request> {
+    if let Some(request) = of_common_format(line) {
+        return Some(request);
+    }
+    let header: Vec<Token<'_>> = header(line).collect();
+    if let Some(request) = header.iter().find_map(|token| of_haproxy(token.text, &line[token.at..])) {
+        return Some(request);
+    }
+    for (place, token) in header.iter().enumerate() {
+        let (before, rest) = (&header[..place], &line[token.at..]);
+        // A client logs the address that it calls.
+        if token.text.contains("://") {
+            return None;
+        }
+        // tornado writes `INFO:tornado.access:200 GET /`, and Python's logging has no blank before a message.
+        let word = token.text.rsplit(':').next().unwrap_or_default();
+        if METHODS.contains(&word.trim_start_matches('"')) {
+            return around_method(before, &rest[token.text.len() - word.len()..]);
+        }
+        if matches!(token.text, "Completed" | "Sent") {
+            return of_framework(rest);
+        }
+        if token.text.starts_with(['{', '"']) {
+            break;
+        }
+    }
+    of_trailing_fields(line)
+}
 
-static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
-    let regex = |pattern: String| Regex::new(&format!("(?-u){pattern}")).ok();
-    Some(Patterns {
-        whole: [
-            regex(format!(r#"{METHOD} +{PATH}[!-~]*(?: HTTP/[0-9.]+\\?"?)? +(?:[=-]>? )?{STATUS}(?:$|[ ,"\\])"#))?,
-            regex(format!(r#"\| *{STATUS} *\|(?u:.)*\| *{METHOD} +"{PATH}"#))?,
-        ],
-        status: regex(format!(r#"(?:(?i:status(?:_?code)?)[=:" ]+|Completed ){STATUS}\b"#))?,
-        method: regex(METHOD.to_owned())?,
-        path: regex(format!(r#"(?:(?i:uri|url|path)[=:" ]+|\b[A-Z]{{3,7}} ){PATH}"#))?,
-    })
-});
-
-pub(super) fn read(line: &str) -> Option<Request> {
-    let patterns = PATTERNS.as_ref()?;
-    if let Some(found) = patterns.whole.iter().find_map(|pattern| pattern.captures(line)) {
-        let target = format!("{} {}", &found["method"], &found["path"]);
-        return Some(Request { target, status: found["status"].parse().ok()? });
+/// Reads a line from its method on: `GET /cart 200`, or `"GET /cart HTTP/1.1" 200`. Some formats have the status before it.
+fn around_method(before: &[Token<'_>], rest: &str) -> Option<Request> {
+    let mut tokens = rest.split(' ').filter(|token| !matches!(*token, "" | "|"));
+    let (method, address) = (tokens.next()?, tokens.next()?.trim_start_matches('"'));
+    let is_received = method.starts_with('"') || before.last().is_some_and(|token| token.text.starts_with("HTTP/"));
+    if !(address.starts_with('/') || (is_received && address.starts_with("http"))) {
+        return None;
     }
 
-    let status = patterns.status.captures(line)?["status"].parse().ok()?;
-    let parts = patterns.method.captures(line).zip(patterns.path.captures(line));
-    let target = parts.map(|(method, path)| format!("{} {}", &method["method"], &path["path"]));
-    Some(Request { target: target.unwrap_or_default(), status })
+    let column = before.windows(3).find(|three| three[0].text == "|" && three[2].text == "|");
+    let adjacent = before.last().filter(|_| !method.starts_with('"'));
+    let status = column.and_then(|three| status(three[1].text)).or_else(|| status_among(tokens));
+    let status = status.or_else(|| self::status(adjacent?.text.trim_end_matches(':').rsplit(':').next()?))?;
+    Some(Request::new(method.trim_start_matches('"'), address, status))
+}
+
+/// Finds the status behind a path, past the words that formats put between the two.
+fn status_among<'a>(mut tokens: impl Iterator<Item = &'a str>) -> Option<u16> {
+    while let Some(token) = tokens.next() {
+        match token {
+            // chi names the visitor, and uWSGI the size and the time.
+            "from" => drop(tokens.next()),
+            "generated" => return status(tokens.nth(6)?),
+            "-" | "->" | "=>" | "responded" | "status" | "1.0\"" | "1.1\"" | "2\"" => {}
+            _ if token.starts_with("HTTP/") => {}
+            _ => return status(token),
+        }
+    }
+    None
+}
+
+/// The status follows the five timers, and the request comes last.
+fn of_haproxy(timers: &str, rest: &str) -> Option<Request> {
+    if timers.split('/').count() != 5 || !timers.split('/').all(|timer| timer.parse::<i64>().is_ok()) {
+        return None;
+    }
+    let status = status(rest.split(' ').nth(1)?)?;
+    Some(Request { is_of_proxy: true, ..Request::sent_as(rest.split_once(" \"")?.1, status) })
+}
+
+/// Rails and Spring write `Completed 200 OK`, and Phoenix `Sent 200 in 2ms`. Neither line has the path.
+fn of_framework(rest: &str) -> Option<Request> {
+    let mut tokens = rest.split(' ');
+    let (verb, status, next) = (tokens.next()?, status(tokens.next()?)?, tokens.next()?);
+    let is_request = if verb == "Sent" { next == "in" } else { next.starts_with(char::is_uppercase) };
+    is_request.then(|| Request::without_target(status))
+}
+
+/// Reads `HOST - USER [TIME] "REQUEST" STATUS`. A visitor chooses the user and the request, but a quote in them is escaped.
+fn of_common_format(line: &str) -> Option<Request> {
+    let mut quotes = line.match_indices('"').map(|(at, _)| at).filter(|at| {
+        let escapes = line[..*at].bytes().rev().take_while(|byte| *byte == b'\\').count();
+        escapes % 2 == 0
+    });
+    let open = quotes.next()?;
+    if !line[..open].ends_with("] ") || !line[..open].contains(" - ") {
+        return None;
+    }
+    let close = quotes.next()?;
+    let status = status(line[close + 1..].strip_prefix(' ')?.split(' ').next()?)?;
+    // Traefik ends with its router, the server and the time.
+    let router = line.rsplit(' ').nth(2).filter(|_| line.ends_with("ms"));
+    let is_of_proxy = router.is_some_and(|router| router.starts_with('"') && router.contains('@'));
+    Some(Request { is_of_proxy, ..Request::sent_as(&line[open + 1..close], status) })
+}
+
+/// Reads a line that ends with pairs, or with JSON.
+fn of_trailing_fields(line: &str) -> Option<Request> {
+    if let Some((_, json)) = line.split_once(" {\"").filter(|(_, json)| json.contains("status")) {
+        return of_fields(&Fields::of_json(&line[line.len() - json.len() - 2..])?);
+    }
+    line.contains(" status").then(|| of_fields(&Fields::of_pairs(line)))?
+}
+
+pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
+    let text = |names| fields.values(names).find_map(Value::as_str);
+    let number = |value: &Value| value.as_str().map_or_else(|| status(&value.to_string()), status);
+    let has = |names| fields.values(names).next().is_some();
+    let Some(status) = fields.values(STATUS).find_map(number) else { return of_text(fields.message()?) };
+
+    let whole = text("request").and_then(|request| request.split_once(' '));
+    let whole = whole.map(|(method, rest)| (method, rest.split(' ').next().unwrap_or_default()));
+    // A whole address is that of a call which the service has made.
+    let Some((method, path)) = text(METHOD).zip(text(PATH)).or(whole).filter(|(_, path)| path.starts_with('/')) else {
+        // Fastify has the path in a line of its own.
+        return has("res.statusCode").then(|| Request::without_target(status)).or_else(|| of_text(fields.message()?));
+    };
+    let is_caddy = text("logger").is_some_and(|logger| logger.starts_with("http.log."));
+    let is_of_proxy = is_caddy || has("DownstreamStatus upstream_status upstream_host upstream_addr");
+    Some(Request { is_of_proxy, ..Request::new(method, path, status) })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn read(line: &str) -> Option<Request> {
+        Fields::of(line).map_or_else(|| of_text(line), |fields| of_fields(&fields))
+    }
+
+    fn described(line: &str) -> String {
+        read(line).map(|request| format!("{} {}", request.target, request.status)).unwrap_or_default()
+    }
+
     #[test]
     fn a_request_is_found_in_the_usual_formats() {
         for (line, expected) in [
+            (r#"10.0.1.4 - - [02/Jan/2027:03:00:00 +0000] "GET /cart?id=7 HTTP/1.1" 502 157 "-""#, "GET /cart 502"),
+            (r#"10.0.1.4 - mara [02/Jan/2027:03:00:00 +0000] "\x16\x03" 400 157 "-""#, " 400"),
+            (r#"127.0.0.1 -  02/Jan/2027:21:34:47 +0000 "GET /index.php" 200"#, "GET /index.php 200"),
+            (r#"INFO:     192.0.2.17:38205 - "POST /signup HTTP/1.1" 422 Unprocessable"#, "POST /signup 422"),
+            ("POST /checkout 500", "POST /checkout 500"),
+            ("GET /orders/17 404 1.2 ms - 9", "GET /orders/17 404"),
+            (r#"[GIN] 2027/01/02 - 03:00:00 | 500 |  41.2µs | 10.0.1.4 | POST   "/pay""#, "POST /pay 500"),
+            ("03:00:00 | 200 | 1ms | 10.0.1.4 | GET | /pay | -", "GET /pay 200"),
+            (r#"[web/a-1] "GET http://shop/x HTTP/1.1" from 10.0.1.4:80 - 503 12B in 1ms"#, "GET /x 503"),
+            ("ERROR:tornado.access:500 GET /x (10.0.1.4) 1.2ms", "GET /x 500"),
+            ("[Sat Jan  2 03:00:00 2027] 10.0.1.4:80 [404]: GET /x - No such file", "GET /x 404"),
+            ("[03:00:00 INF] HTTP GET /x responded 200 in 3.1 ms", "GET /x 200"),
+            ("      Request finished HTTP/1.1 GET http://shop/x - 500 0 - 3ms", "GET /x 500"),
+            ("[pid: 7|app: 0] 10.0.1.4 () GET /x => generated 9 bytes in 1 msecs (HTTP/1.1 500) 2", "GET /x 500"),
             (
-                r#"10.0.1.4 - - [02/Jan/2027:03:00:00 +0000] "GET /cart?id=7 HTTP/1.1" 502 157 "-""#,
-                Some(("GET /cart", 502)),
+                r#"10.0.1.4:5 [02/Jan/2027:03:00:00.1] web shop/a 0/0/0/1/1 500 135 - - ---- 1/1/0/0/0 0/0 "GET /x HTTP/1.1""#,
+                "GET /x 500",
             ),
-            (r#""GET / HTTP/1.1" 200 502"#, Some(("GET /", 200))),
-            ("POST /checkout 500", Some(("POST /checkout", 500))),
-            ("GET /orders/17 404 1.2 ms - 9", Some(("GET /orders/17", 404))),
-            (r#"[GIN] 2027/01/02 - 03:00:00 | 500 |  41.2µs | 10.0.1.4 | POST   "/pay""#, Some(("POST /pay", 500))),
-            (r#"{"req":{"method":"PUT","url":"/a?b"},"res":{"statusCode":503}}"#, Some(("PUT /a", 503))),
-            ("at=info method=GET path=/up status=200", Some(("GET /up", 200))),
-            ("Completed 500 Internal Server Error in 3ms", Some(("", 500))),
-            (r#"[error] connect() failed, request: "GET / HTTP/1.1", upstream: "x""#, None),
-            ("GET /slow 512ms", None),
+            (r#"{"req":{"method":"PUT","url":"/a?b"},"res":{"statusCode":503}}"#, "PUT /a 503"),
+            (r#"{"request":"GET /a HTTP/1.1","status":"502"}"#, "GET /a 502"),
+            (r#"{"level":"info","message":"10.0.1.4 - \"GET /a HTTP/1.1\" 200"}"#, "GET /a 200"),
+            (r#"INFO handled request {"method":"GET","path":"/a","status":200}"#, "GET /a 200"),
+            ("at=info method=GET path=/up status=200", "GET /up 200"),
+            ("I, [2027-01-02T03:00:00 #1]  INFO -- : [a1] Completed 500 Internal Server Error in 3ms", " 500"),
+            ("03:00:00.1 request_id=F1 [info] Sent 200 in 2ms", " 200"),
         ] {
-            let found = read(line);
-            assert_eq!(found.as_ref().map(|request| (request.target.as_str(), request.status)), expected, "{line}");
+            assert_eq!(described(line), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn no_visitor_can_forge_a_status() {
+        for (line, expected) in [
+            (r#"10.0.1.4 - - [02/Jan/2027] "GET /?status=500 HTTP/1.1" 200 502 "-" "GET / 500""#, "GET / 200"),
+            (r#"10.0.1.4 - - [02/Jan/2027] "PURGE / HTTP/1.1" 405 9 "-" "GET / 500 status=500""#, " 405"),
+            (r#"10.0.1.4 - - [02/Jan/2027] "x\" 500 GET / 500" 400 9"#, " 400"),
+            (r#"10.0.1.4 - - [02/Jan/2027] "GET / 500" 400 9"#, "GET / 400"),
+            (r#"10.0.1.4 - - [02/Jan/2027] "GET / 500 HTTP/1.1" 400 9"#, "GET / 400"),
+            (r#"10.0.1.4 - - [02/Jan/2027] "GET / HTTP/1.1\" 500 9" 400 9"#, "GET / 400"),
+            (r#"10.0.1.4 - GET / 500 [02/Jan/2027] "GET /admin HTTP/1.1" 401 9"#, "GET /admin 401"),
+            (
+                r#"a:5 [02/Jan/2027] web s/a 0/0/0/1/1 200 9 - - ---- 1/1/0/0/0 0/0 "GET /?status=500 HTTP/1.1""#,
+                "GET / 200",
+            ),
+            (
+                r#"{"request":{"method":"GET","uri":"/?status=500","headers":{"status":["500"]}},"status":200}"#,
+                "GET / 200",
+            ),
+            (r#"level=info method=GET path=/ agent="x status=500" status=200"#, "GET / 200"),
+            (r#"{"message":"Matched route","context":{"request_uri":"/orders?status=500","method":"GET"}}"#, ""),
+            (r#"[error] 29#29: *1 open() "/html/GET / 500" failed, request: "GET / HTTP/1.1""#, ""),
+            ("WARN Login failed for GET / 500", ""),
+        ] {
+            assert_eq!(described(line), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn calls_that_the_service_makes_and_other_numbers_are_no_requests() {
+        for line in [
+            r#"INFO HTTP Request: GET https://pay.example/v1 "HTTP/1.1 503 Service Unavailable""#,
+            r#"https://pay.example:443 "GET /v1 HTTP/1.1" 503 0"#,
+            r#"{"level":"warn","method":"GET","url":"https://pay.example/v1","status":503}"#,
+            "WARN the provider answered status=502",
+            "GET /slow 512ms",
+            "Completed 500 rows",
+            "INFO Sent 500 invoices",
+        ] {
+            assert_eq!(read(line), None, "{line}");
         }
     }
 }

@@ -1,19 +1,18 @@
-//! What one line of a log is, by its shape: a frame of a stack trace, a level, an exception, or a notice that the program ends.
+//! What one line of a log is: a frame of a stack trace, a level, an exception, or a notice that the program ends.
 
+use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::Regex;
-use serde_json::Value;
 
 use super::access::{self, Request};
+use super::fields::Fields;
+use super::level::{self, Level};
 
-/// The most bytes of a line that are looked at.
+/// The most bytes of a message that are looked at.
 const READ: usize = 4000;
-/// The most bytes of a field that is shown beside the message of a structured line.
-const FIELD: usize = 80;
-/// The fields that loggers add to every line.
-const OF_LOGGER: &str = "level lvl s @l time ts t @t timestamp @timestamp pid hostname v caller logger";
 
+/// How much a line says about why a program has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Severity {
     /// It only says that the program ends, or where to read more.
@@ -28,6 +27,83 @@ pub(super) enum Severity {
     Fatal,
 }
 
+/// What a line states. Nothing of it is guessed from its words.
+pub(super) struct Message<'a> {
+    /// Without its time, and without the wrapper of a structured log.
+    pub text: Cow<'a, str>,
+    pub level: Option<Level>,
+    pub request: Option<Request>,
+    /// Set if it begins as an exception does, and has no level that says otherwise.
+    pub is_exception: bool,
+    has_time: bool,
+    fields: Option<Fields>,
+    /// The JSON that some loggers add to a message.
+    context: &'a str,
+}
+
+impl Message<'_> {
+    /// Returns whether it has a time or a level, so that it does not continue the line before it.
+    pub fn has_header(&self) -> bool {
+        self.has_time || self.fields.is_some() || self.request.is_some() || (self.level.is_some() && !self.is_exception)
+    }
+
+    /// Returns whether one of its fields is a stack trace.
+    pub fn has_trace(&self) -> bool {
+        self.fields.as_ref().is_some_and(Fields::has_trace)
+    }
+
+    /// Returns whether it has the class of an exception behind a level or other words.
+    pub fn names_exception(&self) -> bool {
+        matches(|all| &all.inner_exception, &self.text) || matches(|all| &all.inner_exception, self.context)
+    }
+
+    /// Returns whether it has the words of an error.
+    pub fn complains(&self) -> bool {
+        matches(|all| &all.complaint, &self.text) || self.has_cause()
+    }
+
+    /// Returns whether it says why a request has failed, and does not only repeat the request.
+    pub fn explains_status(&self, request: &Request) -> bool {
+        self.level >= Some(Level::Error) && !self.text.contains(&request.target) && self.has_cause()
+    }
+
+    fn has_cause(&self) -> bool {
+        matches(|all| &all.cause, &self.text)
+    }
+
+    pub fn line(&self) -> Line {
+        let text = &*self.text;
+        let has_cause = self.has_cause();
+        let is_exception = self.is_exception || (self.level.is_none() && matches(|all| &all.class, text));
+        let is_access = self.request.as_ref().is_some_and(|request| !request.target.is_empty());
+        let is_low = matches!(self.level, Some(Level::Debug | Level::Low));
+        let is_of_npm = text.starts_with("npm error") || text.starts_with("npm ERR!");
+        let severity = match self.level {
+            _ if is_exception => Severity::Fatal,
+            // The words of a path say nothing.
+            None if is_access => Severity::Plain,
+            _ if is_access && is_low => Severity::Harmless,
+            _ if matches(|all| &all.pointer, text) => Severity::ExitNotice,
+            _ if !has_cause && matches(|all| &all.exit_notice, text) => Severity::ExitNotice,
+            Some(Level::Fatal) => Severity::Fatal,
+            _ if matches(|all| &all.fallback, text) => Severity::Harmless,
+            _ if is_low && matches(|all| &all.inner_exception, text) => Severity::Error,
+            _ if is_low => Severity::Harmless,
+            _ if is_of_npm && !has_cause => Severity::Plain,
+            Some(_) if !is_of_npm => Severity::Error,
+            _ if self.complains() => Severity::Complaint,
+            _ => Severity::Plain,
+        };
+        Line {
+            text: text.to_owned(),
+            fields: self.fields.as_ref().map_or_else(|| self.context.to_owned(), Fields::others),
+            severity,
+            begins_record: self.has_time || self.level.is_some() || is_exception || is_of_npm,
+            has_cause,
+        }
+    }
+}
+
 /// A line that is not part of a stack trace or a usage text.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
@@ -40,7 +116,6 @@ pub(super) struct Line {
     pub begins_record: bool,
     /// Set if it has words that say what is wrong, whatever its level.
     pub has_cause: bool,
-    pub request: Option<Request>,
 }
 
 impl Line {
@@ -61,11 +136,13 @@ impl Line {
 
 struct Patterns {
     frame: Regex,
+    /// The name of a function of Go, which is a frame only within a trace.
+    function: Regex,
     exception: Regex,
+    /// A class with its module, whatever its name. Loggers have such names too.
+    class: Regex,
     /// An exception behind a level or other words.
     inner_exception: Regex,
-    /// The first group that matches says which level it is.
-    level: Regex,
     complaint: Regex,
     /// Words that say what is wrong, where others only say that something is.
     cause: Regex,
@@ -75,39 +152,32 @@ struct Patterns {
     /// A complaint after which the program says how it carries on.
     fallback: Regex,
     timestamp: Regex,
-    /// A pair of the format logfmt.
-    pair: Regex,
+    /// What php-fpm puts before the output of a script.
+    wrapper: Regex,
 }
 
 const CAUSE: &str = r"cannot|can't|could not|couldn't|unable|denied|refused|invalid|missing|unknown|unrecognized|unexpected|unreachable|unauthorized|undefined|unbound|timed out|timeout|no such|no space|out of memory|in use|already exists|segmentation|noauth|bad|must be|is required|not (?:found|set|defined|exist|empty|permitted|allowed|supported|writable|known)";
-const FATAL: &str = "fatal|panic|emerg|emergency|alert|crit|critical|ftl";
-const ERROR: &str = "error|err|severe|fail";
-const LOW: &str = "info|inf|debug|dbg|dbug|trace|notice|note|warn|warning|wrn|system|deprecated";
 
 static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
     let frames = [
-        r#"^\s+(?:at |from \S+:[0-9]|File "|\.\.\. [0-9]+ |[0-9]+: )"#,
+        r#"^\s+(?:at |from \S+:[0-9]|File "|\.\.\. [0-9]+ |[0-9]+: |(?:\(\S+ \S+\) )?\S+\.[a-z]+:[0-9]+(?:$|: \S+$| \+0x))"#,
         r"^(?:at \S|from \S+:[0-9]|#[0-9]+ |[0-9]+: 0x|goroutine [0-9]|created by |\[signal |\S+\(.*\)$|\S+/\S+:[0-9]+$|[│╭╰])",
         r"^(?:Traceback |During handling|The above exc|note: run with|Node\.js v|Require stack|[Uu]sage(?: of .*)?:|(?:Flags|Options):$)",
-        r"(?i-u)^[[:punct:] ]*(?:[a-z]+ )?(?:stack ?(?:back)?trace|last few GCs)[[:punct:] ]*$",
+        r"(?i-u)^[[:punct:] ]*(?:[a-z]+ )?(?:stack ?(?:back)?trace(?:back)?|last few GCs)[[:punct:] ]*$",
+        r"^\[previous exception\] |\S:[0-9]+:in [`'][^']*'$",
     ];
-    // In capitals or brackets anywhere, and otherwise as one of the first words, before a colon.
-    let level = |words: &str, letter: &str| {
-        let capitals = words.to_uppercase();
-        format!(
-            r"(\b(?:{capitals})\b|(?i:\[ ?(?:\w+:)?(?:{words}) ?\]|^(?:[\w./-]+:? ){{0,2}}(?:{words})(?: error)?:)|^[{letter}][0-9]{{4}} )"
-        )
-    };
     Some(Patterns {
         frame: Regex::new(&frames.map(|frame| format!("(?:{frame})")).join("|")).ok()?,
+        function: Regex::new(r"^(?:main|runtime|\S+/\S+)\.\S+$").ok()?,
         exception: Regex::new(concat!(
-            r"(?-u)^\s*(?:Caused by: |\[cause\]: |---> |\*\* \(|Unhandled exception|Exception in thread|thread '[ -~]*panicked",
-            r"|[\w.$\\:]*(?:Error|Exception)(?:: |:?$| \[)|[a-z_][\w.]*\.[A-Z]\w+: )|\([\w:]*(?:Error|Exception)\)$"
+            r"(?-u)^[ \t|]*(?:Caused by: |\[cause\]: |---> |\*\* \(|Unhandled exception|Exception in thread|thread '[ -~]*panicked",
+            r"|[\w.$\\:]*(?:Error|Exception)(?:: |:?$| \[)|(?:\[[\w.-]+\] +)*[A-Z]\w+(?:::\w+|Error)+ \([ -~]*\):$)",
+            r"|\([\w:]*(?:Error|Exception)\)$"
         ))
         .ok()?,
-        inner_exception: Regex::new(r"(?-u)\b[A-Z]\w*(?:Error|Exception): |: [A-Z]\w+(?:::[A-Z]\w+)+: ").ok()?,
-        level: Regex::new(&format!("(?-u){}|{}|{}|(^npm (?:error|ERR!))", level(FATAL, "F"), level(ERROR, "E"), level(LOW, "IW"))).ok()?,
-        complaint: Regex::new(r"(?i-u)(?:error|exception)\b|\b(?:err|fatal|fail|failed|failure)\b").ok()?,
+        class: Regex::new(r"(?-u)^\s*[a-z_][\w.]*\.[A-Z]\w+: ").ok()?,
+        inner_exception: Regex::new(r"(?-u)\b[A-Z]\w*(?:Error|Exception)(?:: |\(code)|: [A-Z]\w+(?:::[A-Z]\w+)+: ").ok()?,
+        complaint: Regex::new(r"(?i-u)(?:error|exception)\b|\b(?:err|fatal|panic|fail|failed|failure)\b").ok()?,
         cause: Regex::new(&format!(r"(?i-u)\b(?:{CAUSE})\b")).ok()?,
         exit_notice: Regex::new(concat!(
             r"(?i-u)\b(?:exit(?:ed|ing)?|shut(?:ting)? ?down|stopp(?:ing|ed)|terminat(?:ing|ed)|abort(?:ing|ed)?$|giving up|gave up|bye|cleaning up",
@@ -121,140 +191,135 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
             r"(?:Z| UTC| GMT| ?[+-][0-9:]{4,5})?\]?[ :]+"
         ))
         .ok()?,
-        pair: Regex::new(r#"([[:word:]]+)=("(?:\\.|[^"\\])*"|[^ ]*)"#).ok()?,
+        wrapper: Regex::new(r#"^(?:NOTICE: PHP message: |WARNING: \[pool \S+\] child [0-9]+ said into std(?:err|out): ")+"#).ok()?,
     })
 });
 
-impl Patterns {
-    /// Returns the level, the message and the error of a structured line, and apart from them its other fields.
-    fn unwrapped(&self, line: &str) -> Option<(String, String)> {
-        let fields: Value = if line.starts_with('{') {
-            serde_json::from_str(line).ok()?
-        } else if line.contains("level=") {
-            let value = |text: &str| serde_json::from_str(text).unwrap_or_else(|_| Value::from(text));
-            self.pair.captures_iter(line).map(|pair| (pair[1].to_owned(), value(&pair[2]))).collect()
-        } else {
-            return None;
-        };
-        let field = |paths: &[&str]| {
-            let values = paths.iter().filter_map(|path| fields.pointer(&format!("/{path}")));
-            values.filter_map(|value| value.as_str().or(value["message"].as_str())).find(|text| !text.is_empty())
-        };
-        // pino and bunyan number their levels, and MongoDB has letters.
-        let level = field(&["level", "severity", "levelname", "lvl", "log.level", "LogLevel", "@l", "s"]);
-        let level = match (fields["level"].as_u64(), level.unwrap_or_default()) {
-            (Some(60..), _) | (_, "F") => "fatal",
-            (Some(50..), _) | (_, "E") => "error",
-            (Some(_), _) | (_, "I" | "W" | "Information") => "info",
-            (None, level) => level,
-        };
-        let message = field(&["msg", "message", "Message", "event", "log", "@m"]);
-        let error = field(&["error", "err", "exception", "exc_info", "Exception", "error.message", "attr/error"]);
-        // Of a whole stack trace, the line that is no frame.
-        let told = |text: &str| {
-            text.lines().find(|line| !line.starts_with([' ', '\t']) && !self.frame.is_match(line)).map(str::to_owned)
-        };
-        let mut parts: Vec<String> = message.into_iter().chain(error).filter_map(told).collect();
-        parts.dedup();
-        let others = fields.as_object()?.iter().filter_map(|(name, value)| {
-            let word = value.as_str().filter(|text| !text.contains(char::is_whitespace));
-            let shown = word.map_or_else(|| value.to_string(), str::to_owned);
-            let is_told = [Some(level), message, error].into_iter().flatten().any(|text| value == text)
-                || OF_LOGGER.split(' ').any(|known| known == name);
-            (!is_told && !value.is_object() && shown.len() <= FIELD).then(|| format!(" {name}={shown}"))
-        });
-        let text = format!("{} {}", level.to_uppercase(), parts.join(": "));
-        (!parts.is_empty()).then(|| (text.trim().to_owned(), others.collect()))
-    }
+fn matches(pattern: impl Fn(&Patterns) -> &Regex, text: &str) -> bool {
+    PATTERNS.as_ref().is_some_and(|all| pattern(all).is_match(text))
+}
 
-    /// Returns the severity that the level of a line gives it.
-    fn level(&self, text: &str) -> Option<Severity> {
-        let found = self.level.captures(&text[..text.floor_char_boundary(80)])?;
-        let levels = [Severity::Fatal, Severity::Error, Severity::Harmless, Severity::Complaint];
-        levels.into_iter().zip(found.iter().skip(1)).find_map(|(level, group)| group.map(|_| level))
-    }
+fn start(text: &str) -> &str {
+    &text[..text.floor_char_boundary(READ)]
+}
 
-    fn line(&self, raw: &str) -> Line {
-        let unwrapped = self.unwrapped(raw);
+/// Returns the level, the message and the error of a structured line.
+fn unwrapped(fields: &Fields) -> Option<String> {
+    // Of a whole stack trace, the line that is no frame.
+    fn told(text: &str) -> Option<&str> {
+        text.lines().map(start).find(|line| !line.starts_with([' ', '\t']) && !matches(|all| &all.frame, line))
+    }
+    let mut parts: Vec<&str> = fields.message().into_iter().chain(fields.error()).filter_map(told).collect();
+    parts.dedup();
+    let level = fields.level().map(|(_, word)| word).unwrap_or_default();
+    (!parts.is_empty()).then(|| format!("{level} {}", parts.join(": ")).trim().to_owned())
+}
+
+impl<'a> Message<'a> {
+    fn of(raw: &'a str) -> Self {
         let time = timestamp_length(raw);
-        let (text, fields) =
-            unwrapped.unwrap_or_else(|| (raw[time..raw.floor_char_boundary(READ)].to_owned(), String::new()));
-        let is_exception = self.exception.is_match(&text);
+        let wrapper = PATTERNS.as_ref().and_then(|all| all.wrapper.find(&raw[time..])).map_or(0, |found| found.end());
+        let whole = &raw[time + wrapper..];
+        let has_time = time + wrapper > 0;
+        let whole = if wrapper > 0 { &whole[timestamp_length(whole)..] } else { whole };
+        if let Some(fields) = Fields::of(whole) {
+            let text = unwrapped(&fields).map_or(Cow::Borrowed(start(whole)), Cow::Owned);
+            let level = fields.level().map(|(level, _)| level).or_else(|| Some(level::stated(&text)?.level));
+            let is_exception = level.is_none() && matches(|all| &all.exception, &text);
+            let request = access::of_fields(&fields);
+            return Self { text, level, request, is_exception, has_time, fields: Some(fields), context: "" };
+        }
+
+        let request = access::of_text(whole);
         // Indented text quotes things, such as the fields of an error.
-        let level = self.level(&text).filter(|_| !text.starts_with(' '));
-        let has_cause = self.cause.is_match(&text);
-        let request = access::read(&raw[..raw.floor_char_boundary(READ)]);
-        let is_access = request.as_ref().is_some_and(|request| !request.target.is_empty());
-        let severity = match level {
-            _ if is_exception => Severity::Fatal,
-            // The words of a path say nothing.
-            None | Some(Severity::Harmless) if is_access => level.unwrap_or(Severity::Plain),
-            _ if self.pointer.is_match(&text) => Severity::ExitNotice,
-            _ if !has_cause && self.exit_notice.is_match(&text) => Severity::ExitNotice,
-            Some(Severity::Fatal) => Severity::Fatal,
-            _ if self.fallback.is_match(&text) => Severity::Harmless,
-            Some(Severity::Harmless) if self.inner_exception.is_match(&text) => Severity::Error,
-            Some(Severity::Complaint) if !has_cause => Severity::Plain,
-            Some(level) => level,
-            None if has_cause || self.complaint.is_match(&text) => Severity::Complaint,
-            None => Severity::Plain,
-        };
-        Line { begins_record: time > 0 || level.is_some() || is_exception, text, fields, severity, has_cause, request }
+        let stated = level::stated(whole).filter(|_| !whole.starts_with(' '));
+        let text = start(&whole[stated.map_or(0, |stated| stated.prefix)..]);
+        let level = stated.map(|stated| stated.level);
+        let context = text.find(" {\"").filter(|_| level.is_some()).unwrap_or(text.len());
+        let (text, context) = text.split_at(context);
+        let is_low = matches!(level, Some(Level::Debug | Level::Low));
+        let is_exception = !is_low && request.is_none() && matches(|all| &all.exception, text);
+        Self { text: text.into(), level, request, is_exception, has_time, fields: None, context }
+    }
+}
+
+pub(super) enum Piece<'a> {
+    /// It has no word.
+    Blank,
+    /// A part of a stack trace or of a usage text.
+    Frame,
+    Message(Message<'a>),
+}
+
+/// Reads the lines of one stream in their order.
+#[derive(Default)]
+pub(super) struct LineReader {
+    is_in_trace: bool,
+    /// Python names the exception below its frames, and its class may have any name.
+    awaits_exception: bool,
+}
+
+impl LineReader {
+    pub fn read<'a>(&mut self, raw: &'a str) -> Piece<'a> {
+        let raw = raw.trim_end();
+        if !raw.contains(char::is_alphanumeric) {
+            return Piece::Blank;
+        }
+        let start = start(raw);
+        // Source code and the fields of an error stand indented below a frame.
+        let goes_on = self.is_in_trace && (raw.starts_with([' ', '\t']) || matches(|all| &all.function, start));
+        let is_frame = goes_on || (!raw.starts_with('{') && matches(|all| &all.frame, start));
+        self.is_in_trace = is_frame && !matches(|all| &all.exception, start);
+        if self.is_in_trace {
+            self.awaits_exception |= raw.starts_with("Traceback ");
+            return Piece::Frame;
+        }
+        let mut message = Message::of(raw);
+        message.is_exception |= std::mem::take(&mut self.awaits_exception) && !message.has_header();
+        Piece::Message(message)
     }
 }
 
 /// Reads lines. A frame, a usage text and a line without words give `None`, and so does a piece of a value that is printed over
 /// several lines: that joins the error which opened its bracket.
 pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
-    let Some(patterns) = PATTERNS.as_ref() else { return vec![None; raw.len()] };
     // The log may have been cut within a trace.
-    let mut is_in_trace = raw.len() > 1;
+    let mut reader = LineReader { is_in_trace: raw.len() > 1, awaits_exception: false };
     let mut lines: Vec<Option<Line>> = Vec::with_capacity(raw.len());
     let mut opener: Option<usize> = None;
     for raw in raw.iter().map(|raw| raw.trim_end()) {
-        let start = &raw[..raw.floor_char_boundary(READ)];
-        opener = opener.filter(|_| raw.starts_with([' ', '\t', ']', '}']) && !patterns.frame.is_match(start));
+        opener = opener.filter(|_| raw.starts_with([' ', '\t', ']', '}']) && !matches(|all| &all.frame, start(raw)));
         if let Some(line) = opener.and_then(|at| lines[at].as_mut()).filter(|line| line.text.len() < READ) {
-            line.text.extend([" ", start.trim_start()]);
+            line.text.extend([" ", start(raw).trim_start()]);
             opener = opener.filter(|_| !raw.starts_with([']', '}']));
             lines.push(None);
             continue;
         }
-        if !raw.contains(char::is_alphanumeric) {
+        let Piece::Message(message) = reader.read(raw) else {
             lines.push(None);
             continue;
-        }
-        // Source code and the fields of an error stand indented below a frame.
-        let is_frame = (is_in_trace && raw.starts_with([' ', '\t'])) || patterns.frame.is_match(start);
-        is_in_trace = is_frame && !patterns.exception.is_match(start);
-        let mut line = (!is_in_trace).then(|| patterns.line(raw));
+        };
+        let mut line = message.line();
         // Some loggers write the message below its level.
-        if let Some((line, Some(above))) = line.as_mut().zip(lines.last())
-            && line.is_indented()
-            && above.severity == Severity::Harmless
-        {
+        if line.is_indented() && matches!(lines.last(), Some(Some(above)) if above.severity == Severity::Harmless) {
             line.severity = line.severity.min(Severity::Harmless);
         }
-        opener = (line.as_ref().is_some_and(Line::is_error) && raw.ends_with(['[', '{'])).then_some(lines.len());
-        lines.push(line);
+        opener = (line.is_error() && raw.ends_with(['[', '{'])).then_some(lines.len());
+        lines.push(Some(line));
     }
     lines
 }
 
 /// Returns whether a line of a log reports an error, as far as it shows that by itself.
 pub fn is_error(line: &str) -> bool {
-    let has_level = |line: &Line| PATTERNS.as_ref().and_then(|all| all.level(&line.text)) >= Some(Severity::Error);
-    let read = read(&[&line[..line.floor_char_boundary(READ)]]).pop().flatten();
-    read.is_some_and(|line| line.is_error() || (line.severity == Severity::ExitNotice && has_level(&line)))
+    let Piece::Message(message) = LineReader::default().read(line) else { return false };
+    message.level >= Some(Level::Error) || message.line().is_error()
 }
 
 /// Returns a line of JSON as its level, its message and its short fields; `None` for any other line.
 pub fn json_message(line: &str) -> Option<String> {
-    if !line.starts_with('{') {
-        return None;
-    }
-    let (text, fields) = PATTERNS.as_ref()?.unwrapped(line)?;
-    Some(format!("{text} {fields}").trim_end().to_owned())
+    let fields = Fields::of_json(line)?;
+    Some(format!("{} {}", unwrapped(&fields)?, fields.others()).trim_end().to_owned())
 }
 
 /// Returns the length of the time with which a program begins a line.
@@ -292,6 +357,11 @@ mod tests {
             ("error loading .env file, using the environment", Some(Harmless)),
             ("[ERROR] Worker (pid:5) exited with code 3.", Some(ExitNotice)),
             ("FATAL giving up", Some(ExitNotice)),
+            ("[2027-01-02 20:20:33] production.INFO: product viewed", Some(Harmless)),
+            (r#"{"message":"product viewed","level":200,"level_name":"INFO"}"#, Some(Harmless)),
+            ("NOTICE: PHP message: PHP Fatal error:  Uncaught PDOException: x", Some(Fatal)),
+            ("pid=1 tid=12d WARN: /gems/redis/client.rb:399:in `connect'", None),
+            ("    (shop 0.1.0) lib/shop.ex:3: Shop.run/1", None),
             ("    at handleError (app.js:1)", None),
             ("}", None),
         ] {

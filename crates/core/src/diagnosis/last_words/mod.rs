@@ -3,13 +3,17 @@
 mod access;
 mod activity;
 mod excerpt;
+mod fields;
+mod level;
 mod line;
+mod record;
 mod topic;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use line::{Line, Severity};
+use record::{Record, RecordReader};
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
@@ -68,34 +72,34 @@ impl<'a> LogTail<'a> {
 
     /// `entries` are those that it was read from.
     pub fn activity(&self, entries: &[&LogEntry], is_whole: bool) -> Activity {
-        let lines = self.lines.iter().zip(entries).enumerate();
-        Activity::new(lines.filter_map(|(place, (line, entry))| Some((place, line.as_ref()?, entry.at?))), is_whole)
+        Activity::new(&records(entries), is_whole)
     }
 
     /// Lists the errors in its own activity. As after a crash, the most severe line says most.
-    pub fn errors(&self, activity: &Activity) -> Vec<LoggedError> {
-        let errors = activity.errors().into_iter();
-        let mut errors: Vec<_> =
-            errors.filter_map(|(place, error)| Some((place, self.lines[place].as_ref()?, error))).collect();
-        errors.sort_by_key(|(place, line, error)| Reverse((error.recurs(), line.severity, error.count, *place)));
+    pub fn errors(&self, entries: &[&LogEntry], activity: &Activity) -> Vec<LoggedError> {
+        let records = records(entries);
+        let mut errors = activity.errors();
+        errors.sort_by_key(|(place, error)| Reverse((error.recurs(), !error.is_status, error.count, *place)));
         errors.truncate(KINDS);
         errors
             .into_iter()
-            .map(|(place, line, error)| LoggedError { words: self.words_at(place, line), ..error })
+            .map(|(place, error)| LoggedError { words: self.words_of(&records[place].1), ..error })
             .collect()
     }
 
-    /// Returns the words of one error with its continuation. A failed request is its method, path and status.
-    fn words_at(&self, place: usize, line: &Line) -> LastWords {
-        if let Some(request) = line.request.as_ref().filter(|request| !line.is_error() && !request.target.is_empty()) {
-            let text = self.masked(&format!("{} {}", request.target, request.status));
-            // A proxy says so when its server does not answer.
-            let topic = if matches!(request.status, 502 | 504) { Topic::Connection } else { Topic::NoError };
-            return LastWords { excerpt: vec![text.clone()], text, topic, ..LastWords::default() };
+    /// A failed request is its method, path and status.
+    fn words_of(&self, record: &Record) -> LastWords {
+        match record {
+            Record::Request(request) => {
+                let text = self.masked(format!("{} {}", request.target, request.status).trim());
+                // A proxy says so when its server does not answer.
+                let is_passed_on = request.is_of_proxy || matches!(request.status, 502 | 504);
+                let topic = if is_passed_on { Topic::Connection } else { Topic::NoError };
+                LastWords { excerpt: vec![text.clone()], text, topic, ..LastWords::default() }
+            }
+            Record::Error(error) | Record::Warning(error) => self.words(&Vec::from_iter(&error.lines), error.main),
+            Record::Other(_) => LastWords::default(),
         }
-        let next = self.lines.get(place + 1).and_then(Option::as_ref);
-        let continuation = next.filter(|next| next.is_indented() || (line.text.ends_with(':') && !next.begins_record));
-        self.words(&[line].into_iter().chain(continuation).collect::<Vec<_>>(), 0)
     }
 
     /// `None` if it is empty.
@@ -109,7 +113,6 @@ impl<'a> LogTail<'a> {
                 severity: Severity::Plain,
                 begins_record: true,
                 has_cause: false,
-                request: None,
             }));
         }
         let excerpt = excerpt::choose(&lines)?;
@@ -156,6 +159,15 @@ impl<'a> LogTail<'a> {
             addresses: addresses.into_iter().map(|host| (HostName::of(host), self.mask.apply(host))).collect(),
         }
     }
+}
+
+fn records(entries: &[&LogEntry]) -> Vec<(crate::time::Time, Record)> {
+    let (mut reader, mut records) = (RecordReader::default(), Vec::new());
+    for entry in entries {
+        reader.push(entry.at.unwrap_or_default(), entry.text.as_str(), |at, record| records.push((at, record)));
+    }
+    reader.finish(|at, record| records.push((at, record)));
+    records
 }
 
 #[cfg(test)]
@@ -266,7 +278,7 @@ mod tests {
     fn read(lines: &[&str]) -> (Activity, Vec<LoggedError>) {
         let (entries, tail) = (entries(lines), LogTail::read(lines.to_vec(), &[], &[]));
         let activity = tail.activity(&Vec::from_iter(&entries), true);
-        let errors = tail.errors(&activity);
+        let errors = tail.errors(&Vec::from_iter(&entries), &activity);
         (activity, errors)
     }
 
@@ -279,11 +291,12 @@ mod tests {
             "POST /pay 500",
         ];
         for (cycle, times, expected) in [
-            (&["INFO GET / 200", "ERROR order 17: no tax rate"][..], 3, Some("ERROR order 17: no tax rate")),
+            (&["INFO job done", "ERROR order 17: no tax rate"][..], 3, Some("ERROR order 17: no tax rate")),
+            (&["INFO GET / 200", "ERROR order 17: no tax rate"], 3, None),
             (&["ERROR order 17: no tax rate"], 2, None),
             (&["10.0.1.4 - - \"GET /?a=b HTTP/1.1\" 502 157"], 9, Some("GET / 502")),
             (&["\"GET / HTTP/1.1\" 200 502", "WARN slow query failed once"], 9, None),
-            (&flask, 3, Some("KeyError: 'tax'")),
+            (&flask[2..], 3, Some("KeyError: 'tax'")),
         ] {
             let found = read(&cycle.repeat(times)).1.into_iter().find(LoggedError::recurs);
             assert_eq!(

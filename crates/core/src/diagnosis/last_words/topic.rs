@@ -39,7 +39,9 @@ const TOPICS: [(Topic, &str); 11] = [
         concat!(
             r"connect(?:ing|ion|\b)|\beconn|refused|\breach\b|\bdial |broken pipe|reset by peer|upstream|unavailable|bad gateway",
             r"|noauth|authenticat|unauthorized|access denied|handshake|read only replica|http ?error|returned error",
-            r"|responseerror|replyerror|gone away"
+            r"|responseerror|replyerror|gone away|serverexception|httpservererror",
+            r"|\b(?:status|status.?code|http|returned|respon[a-z]+|answered|got|server error)(?: with)?[ :='`]+5[0-9]{2}\b",
+            r"|\b5[0-9]{2}:? (?:internal )?server error"
         ),
     ),
     (
@@ -114,6 +116,10 @@ mod tests {
             ("KeyError: 'tax_rate'", Topic::OwnError),
             ("connection to server at \"db\" failed: timeout expired", Topic::Timeout),
             ("connect ECONNREFUSED 10.0.1.2:6379", Topic::Connection),
+            ("AxiosError: Request failed with status code 500", Topic::Connection),
+            ("ERROR the payment provider answered 502", Topic::Connection),
+            ("HTTPStatusError: Server error '500 Internal Server Error' for url", Topic::Connection),
+            ("ERROR Internal Server Error: /orders/500", Topic::OtherError),
             ("rate limit reached for 3 connected clients", Topic::OtherError),
             ("Reached heap limit - JavaScript heap out of memory", Topic::Memory),
         ] {

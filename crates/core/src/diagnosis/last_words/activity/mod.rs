@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher as _};
 use std::time::Duration;
 
-use super::line::Line;
+use super::record::Record as Read;
 use crate::swarm::postmortem::{ErrorKind, LoggedError, RECURRING, Requests};
 use crate::time::Time;
 
@@ -52,19 +52,30 @@ fn kind_of(text: &str) -> ErrorKind {
 }
 
 impl Activity {
-    pub(super) fn new<'a>(lines: impl Iterator<Item = (usize, &'a Line, Time)>, is_whole: bool) -> Self {
-        let record = |(place, line, at): (usize, &Line, Time)| {
-            let has_failed = line.request.as_ref().is_some_and(super::access::Request::has_failed);
-            Record {
-                line: place,
-                at,
-                kind: if has_failed && !line.is_error() { FAILED_REQUEST } else { kind_of(&line.text) },
-                is_error: has_failed || line.is_error(),
-                route: line.request.as_ref().map(|request| hash([request.route().as_str()])),
-                has_failed,
+    pub(super) fn new(read: &[(Time, Read)], is_whole: bool) -> Self {
+        let record = |(line, (at, read)): (usize, &(Time, Read))| {
+            let plain = Record { line, at: *at, kind: FAILED_REQUEST, is_error: false, route: None, has_failed: false };
+            match read {
+                Read::Request(request) => {
+                    let has_failed = request.has_failed();
+                    Record { is_error: has_failed, route: Some(hash(request.route())), has_failed, ..plain }
+                }
+                Read::Error(error) | Read::Warning(error) => Record {
+                    kind: kind_of(&error.lines[error.main].text),
+                    is_error: matches!(read, Read::Error(_)),
+                    ..plain
+                },
+                Read::Other(text) => Record { kind: kind_of(text), ..plain },
             }
         };
-        Self { records: lines.map(record).collect(), is_whole }
+        let mut records: Vec<Record> = read.iter().enumerate().map(record).collect();
+        // Where there are requests, they decide.
+        let served = read.iter().filter(|(_, read)| matches!(read, Read::Request(request) if !request.is_probe()));
+        let errors = records.iter().filter(|record| record.is_error).count();
+        if 2 * served.count() >= errors && !records.iter().any(|record| record.has_failed) {
+            records.iter_mut().for_each(|record| record.is_error = false);
+        }
+        Self { records, is_whole }
     }
 
     pub fn is_whole(&self) -> bool {

@@ -1,0 +1,206 @@
+//! The level that a logger has given a line. It stands in the line's header: the same word in the message says nothing.
+
+/// The most bytes of a header.
+const HEADER: usize = 300;
+/// The most plain words in a header, such as the names of a logger and a thread.
+const NAMES: usize = 2;
+const DATE_WORDS: &str = "Mon Tue Wed Thu Fri Sat Sun Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec AM PM UTC GMT";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Level {
+    Debug,
+    /// From `info` to `warning`.
+    Low,
+    Error,
+    Fatal,
+}
+
+impl Level {
+    pub fn named(word: &str) -> Option<Self> {
+        const LEVELS: [(Level, &str); 4] = [
+            (Level::Debug, "debug dbg dbug debu trace trce trc verbose vrb fine finer finest"),
+            (Level::Low, "info inf information notice note success warn warning wrn system deprecated"),
+            (Level::Error, "error err erro eror severe fail"),
+            (Level::Fatal, "fatal fata ftl panic dpanic emerg emergency alert crit critical"),
+        ];
+        let found = LEVELS.iter().find(|(_, names)| names.split(' ').any(|name| name.eq_ignore_ascii_case(word)));
+        found.map(|(level, _)| *level)
+    }
+
+    /// Reads the letter of Go's glog and of MongoDB.
+    pub fn lettered(letter: &str) -> Option<Self> {
+        match letter {
+            "D" => Some(Self::Debug),
+            "I" | "W" => Some(Self::Low),
+            "E" => Some(Self::Error),
+            "F" => Some(Self::Fatal),
+            _ => None,
+        }
+    }
+
+    /// Reads the number of syslog (0 to 7), of pino and bunyan (10 to 60), or of Monolog (100 to 600).
+    pub fn numbered(number: u64) -> Self {
+        match number {
+            0..=2 | 60..100 | 500.. => Self::Fatal,
+            3 | 50..60 | 400..500 => Self::Error,
+            4..=6 | 30..50 | 200..400 => Self::Low,
+            _ => Self::Debug,
+        }
+    }
+
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Debug => "DEBUG",
+            Self::Low => "INFO",
+            Self::Error => "ERROR",
+            Self::Fatal => "FATAL",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct StatedLevel {
+    pub level: Level,
+    /// The length of what stands before it and only tells lines apart: times, threads and ids.
+    pub prefix: usize,
+}
+
+/// A part of a line between blanks.
+#[derive(Clone, Copy)]
+pub(super) struct Token<'a> {
+    pub at: usize,
+    pub text: &'a str,
+    /// Set if a bracket was open before it.
+    is_enclosed: bool,
+    /// Set for a word of a sentence, as opposed to a time, a number, an id or a field.
+    pub is_word: bool,
+}
+
+pub(super) fn is_date_word(word: &str) -> bool {
+    word.len() <= 3 && DATE_WORDS.split(' ').any(|name| name == word)
+}
+
+/// Iterates over the tokens of a line until it has become a sentence.
+pub(super) fn header(line: &str) -> impl Iterator<Item = Token<'_>> {
+    let (mut at, mut depth, mut words) = (0, 0_usize, 0);
+    let tokens = line.split(' ').map_while(move |text| {
+        if at > HEADER || words > NAMES {
+            return None;
+        }
+        let bare = text.trim_end_matches([':', ',']);
+        let is_enclosed = depth > 0;
+        let is_word = !is_enclosed && !bare.is_empty() && bare.chars().all(char::is_alphabetic) && !is_date_word(bare);
+        let token = Token { at, text, is_enclosed, is_word };
+        at += text.len() + 1;
+        words += usize::from(is_word);
+        for byte in text.bytes().take(HEADER) {
+            depth = (depth + usize::from(byte == b'[')).saturating_sub(usize::from(byte == b']'));
+        }
+        Some(token)
+    });
+    tokens.filter(|token| !token.text.is_empty())
+}
+
+pub(super) fn stated(line: &str) -> Option<StatedLevel> {
+    if let Some(level) = of_glog(line) {
+        return Some(StatedLevel { level, prefix: 0 });
+    }
+    let mut last_word: Option<&str> = None;
+    for token in header(line) {
+        // PostgreSQL and NestJS call their ordinary lines so, and PostgreSQL also those that say why it will not start.
+        if matches!(token.text, "LOG" | "LOG:") {
+            return None;
+        }
+        if let Some(level) = in_token(token, &line[token.at..], last_word) {
+            let is_apart = last_word.is_none() && !token.is_enclosed;
+            return Some(StatedLevel { level, prefix: if is_apart { token.at } else { 0 } });
+        }
+        last_word = token.is_word.then_some(token.text).or(last_word);
+    }
+    None
+}
+
+/// `E0102 03:00:00.1 …`
+fn of_glog(line: &str) -> Option<Level> {
+    let (letter, date) = line.split_once(' ')?.0.split_at_checked(1)?;
+    Level::lettered(letter).filter(|_| date.len() == 4 && date.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+/// `rest` is the line from the token on, and `last_word` the nearest plain word before it.
+fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Level> {
+    // `error:` is a level at the start and behind a program's name, and no level in `Validation error:`.
+    if last_word.is_none_or(|word| word.ends_with(':') || matches!(word, "PHP" | "Parse")) {
+        let first = rest.get(..12).filter(|first| first.eq_ignore_ascii_case("fatal error:"));
+        let word = first.map(|first| &first[..5]).or(token.text.strip_suffix(':'));
+        if let Some(level) = word.and_then(Level::named) {
+            return Some(level);
+        }
+    }
+    if token.text.starts_with(['/', '"', '\'']) || token.text.contains('=') {
+        return None;
+    }
+
+    let text = &token.text[..token.text.floor_char_boundary(HEADER)];
+    let has_frame = token.is_enclosed || text.contains(['[', '|', '<']);
+    let mut at = 0;
+    text.split(['[', ']', '|', '<', '>', '(', ')', ':', '.', '/']).find_map(|word| {
+        let (before, after) = (text[..at].chars().next_back(), text[at + word.len()..].chars().next());
+        at += word.len() + 1;
+        let level = Level::named(word).filter(|_| before != Some('/') && after != Some('.'))?;
+        let is_in_capitals = word.bytes().all(|byte| byte.is_ascii_uppercase());
+        let is_framed = has_frame && matches!(after, None | Some(']' | '|' | '>')) && before != Some('.');
+        (is_in_capitals || is_framed).then_some(level)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Level::{Debug, Error, Fatal, Low};
+    use super::*;
+
+    #[test]
+    fn a_level_stands_in_the_header() {
+        for (line, expected) in [
+            ("production.INFO: Order placed {\"error\":null}", Some(Low)),
+            ("production.ERROR: no such table", Some(Error)),
+            ("[Nest] 27473  - 01/02/2027, 9:36:21 PM   ERROR [ExceptionsHandler] TypeError: x", Some(Error)),
+            (
+                "pid=1 tid=bq1 class=PruneFailedPaymentsJob jid=41f5886391736ddbe3d47ed1 elapsed=0.0 INFO: fail",
+                Some(Low),
+            ),
+            ("| WARNING  | __main__:handle:12 - Setting ERROR is deprecated", Some(Low)),
+            ("- shop - MainThread - CRITICAL - no broker", Some(Fatal)),
+            ("[2027-01-02 10:00:00,123: ERROR/ForkPoolWorker-1] Task raised", Some(Error)),
+            ("[Sat Jan 02 10:00:00 2027] [php:error] [pid 7] PHP Warning: x", Some(Error)),
+            ("[error    ] job failed", Some(Error)),
+            ("[10:00:00 ERR] job failed", Some(Error)),
+            ("10:00:00.1|Error|Shop.Worker|job failed", Some(Error)),
+            ("ERROR:root:job failed", Some(Error)),
+            ("ERRO[0001] job failed", Some(Error)),
+            ("E, [2027-01-02T10:00:00 #1] ERROR -- : job failed", Some(Error)),
+            ("fail: Shop.Worker[0]", Some(Error)),
+            ("dbug: Shop.Worker[0]", Some(Debug)),
+            ("W0102 10:00:00.1 1 main.go:9] ERROR is slow", Some(Low)),
+            ("psql: error: connection failed", Some(Error)),
+            ("nginx: [emerg] no port", Some(Fatal)),
+            ("PHP Fatal error:  Uncaught Error: x", Some(Fatal)),
+            ("PHP Warning:  Undefined array key", Some(Low)),
+            ("Validation error: the address is missing", None),
+            ("error loading the file", None),
+            ("set the state to ERROR", None),
+            ("order=7 state=ERROR", None),
+            ("[21971] LOG:  statement: SELECT ERROR", None),
+            ("served /static/ERROR", None),
+            ("[shop.error] imported", None),
+            ("served error.svg [error.svg]", None),
+        ] {
+            assert_eq!(stated(line).map(|stated| stated.level), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn numbers_follow_their_logger() {
+        let levels = [3, 6, 20, 40, 50, 60, 100, 200, 300, 400, 500].map(Level::numbered);
+        assert_eq!(levels, [Error, Low, Debug, Low, Error, Fatal, Debug, Low, Low, Error, Fatal]);
+    }
+}
