@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use pinnace::console::player::Player;
 use pinnace::console::screen_recording::ScreenRecording;
 use pinnace_core::change::ChangeRecord;
+use pinnace_core::diagnosis::last_words::{LogCounter, LogTail};
 use pinnace_core::finding::Code;
 use pinnace_core::image::registry::{Package, VersionManifest, VersionManifestOrigin};
 use pinnace_core::journal::local_log::{LocalEvent, fold};
@@ -17,6 +18,8 @@ use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, ManagedDatabase};
 use pinnace_core::swarm::databases::patroni;
+use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::time::Time;
 use pinnace_engine::docker::{ReleaseContent, ReleaseKey, ReleasePlace};
 use pinnace_tui::config::{ConfigWarning, Keymap, SourceText, Theme};
 use pinnace_tui::filter::FleetFilter;
@@ -45,9 +48,24 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("packages", &[], packages),
     ("databases", &[], databases),
     ("sample", &[], sample),
+    ("task-log", &["tests/captures/running-logs"], task_log),
     ("recording", &[], recording),
     ("release", &["tests/releases"], release),
 ];
+
+/// Reads the log of a task, as that of a crash and as that of a task that runs. No quote has the value of a secret variable.
+fn task_log(data: &[u8]) {
+    let (log, variables) = (text(data), ["PASSWORD=coupons".to_owned()]);
+    let mut counter = LogCounter::default();
+    for (line, nth) in log.lines().zip(0..) {
+        counter.push(Time(nth * 100), LogOrigin::Out, line);
+    }
+    let mut activity = counter.quoted(&variables, &[]);
+    let mut last_words = LogTail::read(log.lines().collect(), &variables, &[]).last_words();
+    for words in activity.examples_mut().chain(&mut last_words) {
+        assert!(!words.text.contains(" coupons "), "{}", words.text);
+    }
+}
 
 /// Reads the lines of a node's sampler.
 fn sample(data: &[u8]) {

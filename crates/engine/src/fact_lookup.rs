@@ -21,6 +21,9 @@ use pinnace_core::swarm::postmortem::Postmortem;
 use pinnace_core::swarm::{Checkup, GroupKey};
 use pinnace_core::world::{Observation, World};
 
+use futures_util::FutureExt as _;
+use tokio::time::Instant;
+
 use crate::cluster::Cluster;
 use crate::credentials::Redacted;
 use crate::docker::DockerError;
@@ -33,6 +36,10 @@ const AT_ONCE: usize = 8;
 const LOGS_AT_ONCE: usize = 20;
 /// The longest wait for all of those.
 const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
+/// The logs of the running tasks are read first, and then those that say when their errors began.
+const LOG_ROUNDS: usize = 2;
+/// The longest wait for the logs of one service, where nobody waits for all.
+const SLOW_LOGS: Duration = Duration::from_secs(60);
 /// The longest wait for the engine's answer about an image, so that a plan is not held up by it.
 pub(crate) const ENGINE_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest wait for an image that is named by its digest. It was resolved before, so the answer changes no plan: a
@@ -106,17 +113,38 @@ impl Cluster {
 
     /// Reads what may be wrong with these services although they run, but for their usage. What cannot be read stays unknown.
     pub async fn learn_concerns(&self, services: &[ServiceId], world: &mut World) {
-        let services: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
-        let (logs, wants) = (running_logs::queries(world, &services), concerns::queries(world, &services));
-        let reads = futures_util::stream::iter(logs).map(|want| async move { self.answer(&[want], "").await });
-        let reads = reads.buffer_unordered(LOGS_AT_ONCE).take_until(tokio::time::sleep(LOGS_TIMEOUT));
-        for answer in reads.collect::<Vec<_>>().await {
-            let Ok(Answer::Observed(all)) = answer else { continue };
+        self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
+        let named: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
+        let wants = concerns::queries(world, &named);
+        let _ = self.learn(&wants, world, &mut Facts::default()).await;
+    }
+
+    /// Reads the logs of those of these services that run, and then what their errors call for. Each gets the time `limit`.
+    pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
+        for _ in 0..LOG_ROUNDS {
+            let named: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
+            let wants = running_logs::queries(world, &named);
+            self.learn_logs(wants, world, limit).await;
+        }
+    }
+
+    /// Answers the queries for running logs. One whose turn has not come within the time `limit` stays unanswered.
+    pub(crate) async fn learn_logs(&self, wants: BTreeSet<FactQuery>, world: &mut World, limit: Duration) {
+        let deadline = Instant::now() + limit;
+        let reads = futures_util::stream::iter(wants).map(|want| async move {
+            match want {
+                FactQuery::Logs(query) if Instant::now() < deadline => {
+                    self.observe_logs(&query, deadline).boxed().await
+                }
+                _ => Vec::new(),
+            }
+        });
+        let mut answers = reads.buffer_unordered(LOGS_AT_ONCE);
+        while let Some(all) = answers.next().await {
             for seen in all {
                 world.apply(seen, self.docker.clock().now());
             }
         }
-        let _ = self.learn(&wants, world, &mut Facts::default()).await;
     }
 
     /// Resolves the queries that the check of a pin document needs.
@@ -267,8 +295,12 @@ impl Cluster {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
-            FactQuery::Postmortem { service, task, compared, is_new_revision, .. } => {
-                Answer::Observed(Box::pin(self.observe_log(service, task, compared, *is_new_revision)).await)
+            FactQuery::Postmortem { service, task, .. } => {
+                let found = Box::pin(self.postmortem(task)).await;
+                Answer::Observed(vec![Observation::Postmortem(service.clone(), Box::new(found))])
+            }
+            FactQuery::Logs(query) => {
+                Answer::Observed(self.observe_logs(query, Instant::now() + SLOW_LOGS).boxed().await)
             }
             FactQuery::Usage(query) => seen(Observation::Usage(Box::new(Box::pin(self.usage(query)).await))),
             FactQuery::Checkup(task) => {
@@ -306,7 +338,7 @@ impl Cluster {
 
     /// Reads what a task has written, masked, and how it ended.
     pub async fn postmortem(&self, task: &str) -> Postmortem {
-        self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await.0
+        self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await
     }
 
     fn learned<T>(&self, answer: Result<T, LookupError>, via: FactSource) -> Fact<T> {

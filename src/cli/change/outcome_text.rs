@@ -14,6 +14,8 @@ use crate::cli::connect::session::Session;
 use crate::out::Printer;
 use crate::out::{Document, Stream, Tone};
 use pinnace_core::report::outcome::Outcome;
+use pinnace_core::timeline::activity::LogCheck;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The most services that share a line.
@@ -102,11 +104,11 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             document.paragraph(tone.of(sign), Tone::Plain.prose(format!("{}: {text}", join_names(&names, NAMED))));
         }
     }
-    let errors =
-        steps().filter_map(|(step, progress)| Some((progress.new_error.as_ref()?.describe(), step.named(naming))));
-    for (text, names) in grouped_as_met(errors) {
-        document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", join_names(&names, NAMED)));
-    }
+    let named =
+        |service: &str| result.plan.steps.iter().find(|step| step.name == service).map(|step| step.named(naming));
+    add_log_checks(&mut document, &result.progress.log_checks, |service| {
+        named(service).unwrap_or_else(|| service.to_owned())
+    });
     if !result.created.is_empty()
         && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)
     {
@@ -116,6 +118,23 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
         );
     }
     document
+}
+
+/// Adds what the logs of the services have shown, the bad news last.
+pub(super) fn add_log_checks(
+    document: &mut Document,
+    checks: &BTreeMap<String, LogCheck>,
+    named: impl Fn(&str) -> String,
+) {
+    let named = &named;
+    let good = checks.iter().flat_map(|(service, check)| check.good_news().map(|news| (news, named(service))));
+    for (text, names) in grouped_as_met(good) {
+        document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
+    }
+    let bad = checks.iter().flat_map(|(service, check)| check.bad_news().map(|news| (news, named(service))));
+    for (text, names) in grouped_as_met(bad) {
+        document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", join_names(&names, NAMED)));
+    }
 }
 
 /// `None` if the step was not begun, its failure says it all, or it only made way for others.

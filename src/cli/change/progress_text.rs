@@ -74,6 +74,15 @@ pub async fn print(
     }
 }
 
+/// Says what a command waits for, outside the steps of a change.
+pub(super) fn tell(session: &Session, text: &str) {
+    if is_logged(session) {
+        log(&session.out, session.cluster.docker.clock().now(), Text::from(text));
+    } else {
+        session.out.redraw(&(Text::from("  ") + Tone::Quiet.of(text)));
+    }
+}
+
 /// Says again and again what a deploy waits for, until that is over.
 pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Output = T>) -> impl Future<Output = T> {
     let mut work = Box::pin(work);
@@ -128,6 +137,9 @@ impl ProgressPrinter<'_> {
                 let known = self.wait.take().filter(|wait| wait.text == text);
                 self.wait = known.or(Some(Wait { text, since: event.at, is_told: false }));
             }
+            ChangeEventKind::WatchesLogs { text } => {
+                self.wait = (!text.is_empty()).then(|| Wait { text: text.clone(), since: event.at, is_told: true });
+            }
             ChangeEventKind::Tasks { .. } | ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => {
                 self.wait = None;
             }
@@ -175,6 +187,7 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
                 self.about(*unit, &format!("{} …", phase.label_in(self.plan.steps.get(*unit), *direction)))
             }
+            ChangeEventKind::WatchesLogs { text } if !text.is_empty() => text.clone(),
             ChangeEventKind::Repairs { unit, watch, .. } => self.about(*unit, &RepairWatch::describe(*watch)),
             ChangeEventKind::Failed { unit, why, .. } => return vec![Tone::Bad.of("✖ ") + self.about(*unit, why)],
             ChangeEventKind::Quoted { output, .. } => {
@@ -239,7 +252,9 @@ impl ProgressPrinter<'_> {
         }
         let mut lines: Vec<String> =
             waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
-        lines.extend(lines.is_empty().then(|| "waiting for Docker".to_owned()));
+        let otherwise =
+            if progress.awaited_in_logs.is_empty() { "waiting for Docker" } else { &progress.awaited_in_logs };
+        lines.extend(lines.is_empty().then(|| otherwise.to_owned()));
         for line in &lines {
             self.line(now, Text::from(line));
         }

@@ -1,6 +1,6 @@
 //! The result of a change that a verb has run: its outcome, what the swarm shows afterwards, its exit code and its JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::change::{ChangeState, Progress};
 use pinnace_core::diagnosis::Diagnosis;
@@ -8,8 +8,8 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Plan;
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
-use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::timeline::activity::{LogCheck, NewError};
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_engine::execute::RunOutcome;
 use serde_json::{Value, json};
@@ -18,6 +18,10 @@ use crate::cli::Exit;
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
 use crate::cli::live::diagnoses;
+
+/// The hint of a command that has failed for logged errors.
+pub(super) const ON_ERRORS: &str =
+    "`--on-errors roll-back` rolls such a deploy back, and `--on-errors report` lets it pass";
 
 pub struct ChangeResult<'a> {
     pub plan: &'a Plan,
@@ -58,9 +62,12 @@ impl<'a> ChangeResult<'a> {
         let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
         let mut judged = progress.clone();
         if session.on_errors == OnErrors::Report {
-            judged.steps.iter_mut().for_each(|step| step.new_error = None);
+            judged.log_checks.values_mut().for_each(|check| check.new_error = None);
         }
-        let outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
+        let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
+        if judged.erring_service().is_some() && session.on_errors == OnErrors::Fail {
+            outcome.next.push(ON_ERRORS.into());
+        }
         Self { plan, progress, run, outcome, diagnoses, created, running }
     }
 
@@ -91,7 +98,6 @@ impl<'a> ChangeResult<'a> {
         let mut failures = Vec::new();
         let mut notes = Vec::new();
         let mut phases = Vec::new();
-        let mut new_errors = Vec::new();
         for (planned, step) in self.plan.steps.iter().zip(&self.progress.steps) {
             let name = &planned.name;
             checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
@@ -101,9 +107,6 @@ impl<'a> ChangeResult<'a> {
                 failures.push(
                     json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }),
                 );
-            }
-            if let Some(error) = &step.new_error {
-                new_errors.push(new_error_json(name, error));
             }
             for note in step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref()) {
                 notes.push(json!({ "service": name, "note": note }));
@@ -123,8 +126,13 @@ impl<'a> ChangeResult<'a> {
         if self.plan.deploy.is_some() {
             report["created"] = json!(self.created);
             report["now"] = json!(self.running);
-            report["new_errors"] = new_errors.into();
+            report["new_errors"] = new_errors_json(&self.progress.log_checks);
         }
+        let checks = self.progress.log_checks.iter();
+        let repairs = checks.filter_map(|(service, check)| Some((service, check.repair.as_ref()?)));
+        report["repairs"] = repairs
+            .map(|(service, repair)| json!({ "service": service, "result": <&str>::from(repair.end), "text": repair.text }))
+            .collect();
         report
     }
 }
@@ -137,7 +145,13 @@ async fn read_running(session: &Session, plan: &Plan, progress: &Progress, namin
     running(&world, plan, progress, naming)
 }
 
-pub(super) fn new_error_json(service: &str, error: &NewError) -> Value {
-    let NewError { text, count, is_compared, is_blamed } = error;
-    json!({ "service": service, "text": text, "count": count, "compared": is_compared, "blamed": is_blamed })
+pub(super) fn new_errors_json(checks: &BTreeMap<String, LogCheck>) -> Value {
+    let errors = checks.iter().filter_map(|(service, check)| {
+        let NewError { text, count, is_compared, is_blamed, requests, job } = check.new_error.as_ref()?;
+        Some(json!({
+            "service": service, "text": text, "count": count, "compared": is_compared, "blamed": is_blamed, "requests": requests,
+            "job": job
+        }))
+    });
+    errors.collect()
 }

@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, Wait};
 use crate::plan::{Direction, Step, StepState};
-use crate::swarm::postmortem::{NewError, OutputLine};
+use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
 use crate::text::hint::Hint;
 use crate::time::Time;
+use crate::timeline::activity::LogCheck;
 
 /// One event of a change. The first is [`ChangeEventKind::Begun`]; [`ChangeEventKind::Ended`] reports the outcome, [`ChangeEventKind::Lost`]
 /// the loss of the claim.
@@ -166,11 +167,15 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
-    /// What the new tasks of a step keep logging; it is not kept.
-    Erring {
-        unit: usize,
+    /// What the change waits for in the logs of its services; empty once that is over. It is not kept.
+    WatchesLogs {
+        text: String,
+    },
+    /// What the log of a service has shown; it is not kept.
+    LogChecked {
+        service: String,
         #[serde(skip)]
-        error: NewError,
+        check: LogCheck,
     },
     /// The engine keeps starting the job of a step that is about to be done; it is not kept.
     Repeats {
@@ -256,7 +261,8 @@ impl ChangeEventKind {
                 | Self::Tasks { .. }
                 | Self::Logged { .. }
                 | Self::Quoted { .. }
-                | Self::Erring { .. }
+                | Self::WatchesLogs { .. }
+                | Self::LogChecked { .. }
                 | Self::Repeats { .. }
                 | Self::Compared { .. }
                 | Self::Preferred { .. }

@@ -1,6 +1,6 @@
 //! The progress of a change: the fold of its events.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{
@@ -8,10 +8,11 @@ use super::{
     TaskLine, Wait,
 };
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
-use crate::swarm::postmortem::{NewError, OutputLine};
+use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
+use crate::timeline::activity::LogCheck;
 
 /// The number of lines of a task's log that a step keeps.
 const LOG_LINES: usize = 5;
@@ -42,7 +43,6 @@ pub struct StepProgress {
     pub failure: Option<Problem>,
     /// The end of the log of a new task that still ran at the failure.
     pub output: Vec<OutputLine>,
-    pub new_error: Option<NewError>,
     /// Set if the engine keeps starting its job.
     pub repeats: bool,
     /// Further notes for display, without duplicates.
@@ -65,10 +65,6 @@ pub struct StepProgress {
 }
 
 impl StepProgress {
-    /// Returns whether its release is blamed for the errors that its new tasks log.
-    pub fn has_erring_release(&self) -> bool {
-        self.new_error.as_ref().is_some_and(|error| error.is_blamed)
-    }
     /// Returns whether its watch is over, and was too short to prove anything.
     pub fn is_too_early(&self) -> bool {
         self.state == StepState::Done && self.doubt.is_some()
@@ -120,6 +116,10 @@ pub struct Progress {
     pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.
     pub trouble: String,
+    /// What it waits for in the logs of its services; empty if nothing.
+    pub awaited_in_logs: String,
+    /// What those logs have shown, by the names of the services.
+    pub log_checks: BTreeMap<String, LogCheck>,
     /// The reason why the claim is lost; `None` while it is held.
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
@@ -300,6 +300,10 @@ impl Progress {
             ChangeEventKind::Withdrawn => self.asking = None,
             ChangeEventKind::Ordered { order } => self.ordered(*order),
             ChangeEventKind::Lost { why } => self.lost = Some(why.clone()),
+            ChangeEventKind::WatchesLogs { text } => self.awaited_in_logs.clone_from(text),
+            ChangeEventKind::LogChecked { service, check } => {
+                self.log_checks.insert(service.clone(), check.clone());
+            }
             ChangeEventKind::Kept { release } => self.release = Some(*release),
             ChangeEventKind::Ended { state, text } => {
                 self.ended = Some((*state, text.clone()));
@@ -312,7 +316,6 @@ impl Progress {
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Quoted { unit, .. }
-            | ChangeEventKind::Erring { unit, .. }
             | ChangeEventKind::Repeats { unit }
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
@@ -322,6 +325,23 @@ impl Progress {
                 self.apply_unit(*unit, event);
             }
         }
+    }
+
+    /// Returns when the change began, if it has disturbed anything besides one step: the crashes of that step's old tasks may then be
+    /// its own doing.
+    pub fn disturbing_since(&self, plan: &Plan, own: usize) -> Option<Time> {
+        let mut others = plan.active().filter(|(at, step)| *at != own && step.disturbs());
+        self.begun.filter(|_| others.any(|(at, _)| self.state(at) != StepState::Untouched))
+    }
+
+    /// Returns the first service that logs errors for which the change is blamed.
+    pub fn erring_service(&self) -> Option<(&str, &LogCheck)> {
+        self.log_checks.iter().find(|(_, check)| check.is_blamed()).map(|(name, check)| (name.as_str(), check))
+    }
+
+    /// Returns the first service whose errors the change has not ended.
+    pub fn unrepaired_service(&self) -> Option<&str> {
+        self.log_checks.iter().find(|(_, check)| check.has_not_helped()).map(|(name, _)| name.as_str())
     }
 
     /// Returns whether a step is done whose tasks may still crash as the earlier ones did.
@@ -388,7 +408,6 @@ impl Progress {
                 step.failure = Some(Problem::new(why, hint.clone()));
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
-            ChangeEventKind::Erring { error, .. } => step.new_error = Some(error.clone()),
             ChangeEventKind::Repeats { .. } => step.repeats = true,
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::NextStep;
-use super::erring::Erring;
+use super::erring::{Erring, describe_stopped, stopped_work};
 use super::next_step::{free_space, step};
 use crate::image::registry::FactQuery;
 use crate::swarm::{Database, HealthState, Service};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names};
+use crate::timeline::activity::StoppedWork;
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
 
@@ -26,6 +27,8 @@ pub enum ConcernKind {
     MemoryLimit,
     CpuLimit,
     LogsErrors,
+    RefusesRequests,
+    Silent,
 }
 
 impl ConcernKind {
@@ -36,7 +39,14 @@ impl ConcernKind {
             Self::DiskFull => "disk-full",
             Self::MemoryLimit | Self::CpuLimit => "at-limit",
             Self::LogsErrors => "errors",
+            Self::RefusesRequests => "refusing",
+            Self::Silent => "silent",
         }
+    }
+
+    /// Returns whether it is a symptom that the log shows, and not something that the service lacks.
+    pub fn is_from_log(self) -> bool {
+        matches!(self, Self::LogsErrors | Self::RefusesRequests | Self::Silent)
     }
 }
 
@@ -62,7 +72,7 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
         all.extend(full_disk(world, service));
         all.extend(limits(world, service));
     }
-    all.extend(errors(world, service));
+    all.extend(errors(world, service).or_else(|| lost_work(world, service)));
     all
 }
 
@@ -144,4 +154,13 @@ fn errors(world: &World, service: &Service) -> Option<Concern> {
     let erring = Erring::of(world, service)?;
     let text = erring.with_origin(&format!("logs errors: {}", erring.describe()));
     Some(Concern::new(ConcernKind::LogsErrors, &text, erring.next()))
+}
+
+fn lost_work(world: &World, service: &Service) -> Option<Concern> {
+    let stopped = stopped_work(world, service)?;
+    let kind = match stopped {
+        StoppedWork::Refused { .. } => ConcernKind::RefusesRequests,
+        StoppedWork::Silent { .. } => ConcernKind::Silent,
+    };
+    Some(Concern::new(kind, &describe_stopped(stopped), step("read the log", Command::Logs(service.name.clone()))))
 }

@@ -257,7 +257,7 @@ impl Plan {
     }
 
     /// Returns whether it is a rollback, or the restore of a release, which is carried out as a deploy.
-    pub(crate) fn goes_back(&self) -> bool {
+    pub fn goes_back(&self) -> bool {
         self.is_rollback() || self.restored_release().is_some()
     }
 

@@ -38,6 +38,8 @@ pub struct AwaitedDeploy {
     /// Set if the operator chose that time, which then also limits the watch over a repair.
     pub is_settle_chosen: bool,
     began: Time,
+    /// `None` if the deploy has written only one service, and so has restarted nothing that this uses.
+    first_write: Option<Time>,
     services: BTreeMap<ServiceId, Awaited>,
 }
 
@@ -79,7 +81,16 @@ impl AwaitedDeploy {
             let earlier_rollback = service.last_update().filter(|_| !is_meant);
             (service.id.clone(), Awaited { known, earlier_rollback, is_starting: true, repair: RepairWatch::default() })
         };
-        Self { settle, is_settle_chosen: false, began: now, services: services.iter().map(awaited).collect() }
+        let of_deploy: Vec<Time> =
+            writes().filter(|at| Together::of_writes(*at, newest, writes()) != Together::No).collect();
+        let first_write = of_deploy.iter().min().copied().filter(|_| of_deploy.len() > 1);
+        Self {
+            settle,
+            is_settle_chosen: false,
+            began: now,
+            first_write,
+            services: services.iter().map(awaited).collect(),
+        }
     }
 
     /// Returns whether the deploy has given a service another revision, or other labels.
@@ -135,7 +146,7 @@ impl AwaitedDeploy {
         look.steady = newest.map_or(Duration::MAX, |at| now.since(at));
         let is_new = service.previous.is_none() && service.update.is_none();
         let timeline = look.timeline();
-        let repair = timeline.repair_watch();
+        let repair = timeline.repair_watch_of_change(self.first_write);
         awaited.repair = awaited.repair.max(repair);
         let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
         let state = world.state(id);

@@ -29,4 +29,4 @@ pub use scale::assess_scale;
 pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};
 use start::assess_start;
 pub use unchanged::assess_unchanged;
-pub use verification::{SiteAnswer, Verification};
+pub use verification::{LABEL_DISCOVERY, SiteAnswer, Verification, may_route};

@@ -7,11 +7,18 @@ use crate::change::Wait;
 use crate::plan::Step;
 use crate::swarm::HealthState;
 use crate::text::problem::Problem;
+use crate::time::Time;
 use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, SLACK};
 
 /// It works once it is healthy and its tasks have stayed up for `settle`. If the deploy may have disturbed it, it gets the
 /// `stuck` time to recover.
-pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Duration, stuck: Duration) -> Convergence {
+pub fn assess_unchanged(
+    look: &ServiceObservation<'_>,
+    step: &Step,
+    change_began: Option<Time>,
+    settle: Duration,
+    stuck: Duration,
+) -> Convergence {
     // The engine may not have looked at a new login yet.
     if !step.only_watches() && look.waited < SLACK {
         return Convergence::Pending(Wait::MonitorPeriod);
@@ -23,7 +30,7 @@ pub fn assess_unchanged(look: &ServiceObservation<'_>, step: &Step, settle: Dura
     let health = timeline.health(DEFAULT_WAIT);
     let crash = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
     // A client that has just crashed will do so again soon, however long its last task had run.
-    let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch().length(SETTLED)));
+    let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch_of_change(change_began).length(SETTLED)));
     let has_settled = timeline.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= needed);
     // Right after a write, the engine may not have begun its rollout.
     let is_replacing = !step.watches_client() && timeline.runs.iter().any(|run| run.is_running() && !run.is_current);

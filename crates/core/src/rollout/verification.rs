@@ -8,11 +8,22 @@ use crate::time::span;
 /// For how long a 404 may be a proxy's. Traefik gives it until it has seen a task, and looks every 15 s.
 const ROUTE_DISCOVERY: Duration = Duration::from_secs(30);
 
+/// For how long a proxy may go by the labels from before a change. Traefik reads them every 15 s, and then waits 2 s.
+pub const LABEL_DISCOVERY: Duration = Duration::from_secs(20);
+
+/// Returns whether a part of a spec is a label from which a proxy may take its routes.
+pub fn may_route(path: &str, name: &str) -> bool {
+    path == "/Labels" && !name.starts_with("com.docker.") && !name.starts_with("pinnace.")
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SiteAnswer {
     /// `at` is the address that redirects on the same host have led to.
     #[display("status {status}{}", at.as_ref().map(|at| format!(" at {at}")).unwrap_or_default())]
     Status { status: u16, at: Option<String> },
+    /// A proxy without a route may answer so, as Caddy does.
+    #[display("status 200 with an empty page, which had content before the deploy")]
+    Emptied,
     /// With the address on another host. A proxy redirects without asking the application.
     #[display("it redirects to {_0}")]
     LeadsAway(String),
@@ -36,7 +47,7 @@ impl SiteAnswer {
 
     /// Returns whether the request may not have reached the application. A proxy takes a while to find new tasks.
     pub fn is_unreached(&self) -> bool {
-        matches!(self, Self::Silent(_) | Self::Status { status: 404 | 502..=504, .. })
+        matches!(self, Self::Silent(_) | Self::Emptied | Self::Status { status: 404 | 502..=504, .. })
     }
 }
 
@@ -47,7 +58,7 @@ pub struct Verification {
     /// The last wrong status, and how often it came in a row.
     wrong: Option<(SiteAnswer, u32)>,
     wrong_since: Option<Duration>,
-    /// The time of the first 404.
+    /// The time of the first 404 or empty page.
     unrouted_since: Option<Duration>,
     failing_since: Option<Duration>,
 }
@@ -66,7 +77,7 @@ impl Verification {
         self.good = 0;
         let failing_for = now.saturating_sub(*self.failing_since.get_or_insert(now));
         if answer.is_unreached() {
-            let is_over = if matches!(answer, SiteAnswer::Status { status: 404, .. }) {
+            let is_over = if matches!(answer, SiteAnswer::Emptied | SiteAnswer::Status { status: 404, .. }) {
                 now.saturating_sub(*self.unrouted_since.get_or_insert(now)) >= ROUTE_DISCOVERY
             } else {
                 failing_for >= stuck
@@ -86,7 +97,7 @@ mod tests {
 
     #[test]
     fn a_site_passes_with_three_good_answers_in_a_row() {
-        // The answers come once a second, and repeat; 0 is silence.
+        // The answers come once a second, and repeat; 0 is silence, and 1 an empty page.
         for (answers, expected) in [
             (&[200][..], (2, true)),
             (&[302, 200, 399], (2, true)),
@@ -94,6 +105,8 @@ mod tests {
             (&[&[404; 17][..], &[200; 3]].concat(), (19, true)),
             (&[&[502; 20][..], &[404; 15], &[200; 3]].concat(), (37, true)),
             (&[404], (30, false)),
+            (&[1], (30, false)),
+            (&[1, 1, 200, 200, 200], (4, true)),
             (&[&[404; 15][..], &[500; 3]].concat(), (17, false)),
             (&[500], (2, false)),
             (&[502, 502, 400, 400, 400], (4, false)),
@@ -106,6 +119,7 @@ mod tests {
             let result = answers.iter().cycle().zip(0..100).find_map(|(status, second)| {
                 let answer = match *status {
                     0 => SiteAnswer::Silent(String::new()),
+                    1 => SiteAnswer::Emptied,
                     status => SiteAnswer::Status { status, at: None },
                 };
                 let result = verification.take(&answer, Duration::from_secs(second), Duration::from_secs(60))?;

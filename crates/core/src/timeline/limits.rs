@@ -15,7 +15,9 @@ pub(crate) const LONGEST_PULL: Duration = Duration::from_secs(300);
 /// Events that are further apart have nothing to do with each other. So a task that is up this long has lasted, however it ends.
 pub const RECENT: Duration = Duration::from_secs(600);
 /// No wait for a node, no hold and hardly any job takes this long while somebody is watching.
-pub(crate) const UNATTENDED: Duration = Duration::from_secs(3600);
+pub const UNATTENDED: Duration = Duration::from_secs(3600);
+/// For this long, what a deploy has brought is news: a small share of errors, or requests that are refused.
+pub(crate) const NEW_REVISION: Duration = Duration::from_secs(24 * 3600);
 /// A task that ends with exit code 0 after more than a night was not a job.
 pub(super) const LONGEST_JOB: Duration = Duration::from_secs(12 * 3600);
 /// Nobody leaves a server down for this long on purpose, so such a restart delay is a schedule.

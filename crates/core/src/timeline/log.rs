@@ -12,9 +12,9 @@ use super::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
 use super::limits::{SLACK, UNATTENDED, USUAL_START};
 use super::standing::Sign;
 use super::{Clue, CrashCount, Setting, Timeline};
-use crate::swarm::postmortem::EarlierRun;
 use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
+use crate::timeline::activity::EarlierRun;
 
 /// The most clues that are remembered; about three belong to a revision.
 const CLUES: usize = 24;

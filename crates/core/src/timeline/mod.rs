@@ -1,8 +1,8 @@
 //! What the tasks of a service mean. Everything that asks whether something crashed, lasted or works reads a [`Timeline`].
 
+pub mod activity;
 mod crashes;
 mod endangered;
-mod error_onset;
 mod health;
 mod incident;
 mod jobs;
@@ -19,8 +19,6 @@ use std::time::Duration;
 
 pub use crashes::{CrashCount, CrashSeries};
 pub use endangered::{ENDANGERED_KEPT, endangered_task};
-pub use error_onset::ComparedTasks;
-pub(crate) use error_onset::ErrorOnset;
 pub use health::{Health, ReplacedImage, TaskError};
 pub(crate) use incident::Onset;
 pub use jobs::JobState;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::limits::{DEFAULT_WAIT, SETTLED, SLACK, time_to_outlive};
-use super::{Timeline, Workload};
-use crate::time::span;
+use super::{Run, Timeline, Workload};
+use crate::time::{Time, span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RepairWatch {
@@ -15,9 +15,16 @@ pub struct RepairWatch {
 impl Timeline<'_> {
     /// Finds the crashes, of any revision, that the running tasks have not outlived yet.
     pub fn repair_watch(&self) -> RepairWatch {
+        self.repair_watch_of_change(None)
+    }
+
+    /// The same for a change that began then. A task that ran until the change restarted what it uses says nothing about its successor.
+    pub fn repair_watch_of_change(&self, began: Option<Time>) -> RepairWatch {
+        let was_disturbed = |run: &Run<'_>| began.is_some() && run.task.created < began && run.task.since >= began;
         let crash_times = self.slots().filter(|_| self.workload == Workload::Server).filter_map(|slot| {
             let at = slot.iter().position(|run| run.is_current && run.is_running())?;
             let crashes = slot[at + 1..].iter().take_while(|run| !run.has_lasted).filter(|run| run.has_crashed());
+            let crashes = crashes.filter(|run| !was_disturbed(run));
             crashes.map(|run| run.crash_time).max().filter(|time| slot[at].uptime.at_least < time_to_outlive(*time))
         });
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }

@@ -82,7 +82,7 @@ impl World {
     }
 
     /// Returns whether a server is up, and has outlived any crashes.
-    pub(crate) fn is_serving(&self, service: &ServiceId) -> bool {
+    pub fn is_serving(&self, service: &ServiceId) -> bool {
         self.health(service).is_some_and(|health| {
             health.state == HealthState::Ok && health.workload == Workload::Server && !health.is_up_again()
         })
@@ -123,6 +123,12 @@ impl World {
             .iter()
             .filter_map(move |network| self.directory().get(&(HostName::of(network), name)));
         found.flatten().filter_map(|id| self.services.get(id))
+    }
+
+    /// Lists the services that have a network in common with one.
+    pub(crate) fn in_networks_of(&self, service: &Service) -> Vec<&Service> {
+        let is_shared = |network: &str| service.names.networks.iter().any(|own| own == network);
+        self.services.values().filter(|other| other.names.networks.iter().any(is_shared)).collect()
     }
 
     /// Lists the hosts in the error of a client that no service answers to.

@@ -38,7 +38,7 @@ pub use service_events::{ServiceEvent, ServiceEventKind};
 pub use usage::MEASURED_TASKS;
 pub use vanished_groups::{VanishedGroup, vanished_groups};
 
-pub(crate) use self::running_logs::RunningLog;
+pub(crate) use self::running_logs::{Lacks, RunningLog};
 use crate::journal::{ChangeEntry, ChangeTicket, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
 use crate::plan::{EditedObject, Step, Target};
 use crate::reference::Platform;
@@ -80,7 +80,7 @@ pub struct World {
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
     causes: causes::CauseTable,
-    running_logs: std::collections::HashMap<ServiceId, RunningLog>,
+    running_logs: running_logs::RunningLogs,
     usage: usage::UsageTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
@@ -113,7 +113,7 @@ impl World {
         if seen.renews_picture() {
             self.heard = Some(now);
         }
-        self.outdate_causes(matches!(seen, Observation::Postmortem(..)), now);
+        self.outdate_causes(matches!(seen, Observation::Postmortem(..) | Observation::Logs(_)), now);
         self.usage.expire(now);
         let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
         let mut groups = BTreeSet::new();
@@ -123,11 +123,11 @@ impl World {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
             Observation::Postmortem(service, found) => {
                 touched = Some(vec![service.clone()]);
-                if found.is_running {
-                    self.take_running_log(service, found, now);
-                } else {
-                    self.causes.postmortems.insert(service, (found, now));
-                }
+                self.causes.postmortems.insert(service, (found, now));
+            }
+            Observation::Logs(reading) => {
+                touched = Some(vec![reading.query.service.clone()]);
+                self.take_log_reading(*reading, now);
             }
             Observation::Usage(report) => {
                 groups.extend(report.services.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of));

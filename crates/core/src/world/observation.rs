@@ -65,6 +65,8 @@ pub enum Observation {
     },
     /// What a task of a service left behind.
     Postmortem(ServiceId, Box<crate::swarm::postmortem::Postmortem>),
+    /// What the running tasks of a service have logged.
+    Logs(Box<crate::timeline::activity::LogReading>),
     Usage(Box<crate::swarm::usage::UsageReport>),
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {

@@ -1,158 +1,263 @@
-//! The last reading of the log of each running service, and the errors that go on or have stopped.
+//! What the logs of each running service have shown so far. Readings add up.
 
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::ServiceId;
-use crate::swarm::postmortem::{EarlierRun, LoggedError, Postmortem};
+use crate::swarm::{NodeId, Service, ServiceId};
 use crate::time::Time;
-use crate::timeline::ErrorOnset;
-use crate::timeline::limits::RECENT;
+use crate::timeline::activity::{
+    Activity, Baseline, EarlierRun, ErrorOnset, LogReading, LoggedError, Period, Requests, SPAN, StoppedWork, Unread,
+    Weight,
+};
+use crate::timeline::limits::{NEW_REVISION, RECENT, SLACK, UNATTENDED};
 
 /// By how much the clock of a node may differ from ours.
 const CLOCK_ERROR: Duration = Duration::from_secs(60);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
+pub(super) struct RunningLogs {
+    by_service: HashMap<ServiceId, RunningLog>,
+    /// The services whose last reading calls for another one.
+    incomplete: BTreeSet<ServiceId>,
+    /// The nodes from which lines have come, so that an empty log there is taken to be one.
+    readable_nodes: BTreeSet<NodeId>,
+}
+
+impl RunningLogs {
+    pub(super) fn remove(&mut self, service: &ServiceId) {
+        self.by_service.remove(service);
+        self.incomplete.remove(service);
+    }
+}
+
+/// The logs of the tasks of one revision.
+#[derive(Clone, Debug, Default)]
 pub(crate) struct RunningLog {
-    pub found: Box<Postmortem>,
+    pub tasks: BTreeMap<String, Activity>,
     pub read: Time,
-    /// The error that went on at an earlier reading, also in another task.
-    earlier: Option<LoggedError>,
+    /// When the service was last updated, as of the reading.
+    pub updated: Option<Time>,
+    pub baseline: Option<Box<Baseline>>,
+    /// When the start of the revision, and the time an hour before, were read.
+    searched: Option<Time>,
+    /// Set if samples have left out lines that can still be read.
+    pub has_gaps: bool,
+    /// Why some of it is not known.
+    unread: Option<Unread>,
+    /// The one that matters most comes first.
+    pub errors: Vec<LoggedError>,
+    pub stopped_work: Option<StoppedWork>,
+    /// The requests of the last span, and how much of that was read.
+    pub visits: (Requests, Duration),
+    pub is_of_proxy: bool,
+    /// The error that went on at an earlier reading, also in another revision.
+    earlier: Option<Box<LoggedError>>,
+    pub lacks: Lacks,
+}
+
+/// What has to be read next.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Lacks {
+    /// A sample had an error, so all lines and tasks count.
+    pub whole: bool,
+    pub baseline: bool,
+    pub search: bool,
 }
 
 impl RunningLog {
-    /// Adds a reading to what the one before has found out.
-    pub(super) fn new(mut found: Box<Postmortem>, read: Time, before: Option<Self>) -> Self {
-        let Some(before) = before else { return Self { found, read, earlier: None } };
-        let earlier = before.ongoing().or(before.earlier.as_ref()).cloned();
-        if found.task == before.found.task {
-            if found.earlier_runs.is_empty() {
-                found.earlier_runs.clone_from(&before.found.earlier_runs);
+    pub(crate) fn sum(&self) -> Activity {
+        Activity::sum(
+            self.tasks.values().chain(self.baseline.iter().filter_map(|baseline| baseline.first_task.as_ref())),
+        )
+    }
+
+    fn take(&mut self, reading: LogReading, service: &Service, now: Time) {
+        let LogReading { query, tasks, is_cut, baseline } = reading;
+        let earlier = self.ongoing().cloned().map(Box::new).or(self.earlier.take());
+        let known = self.tasks.len();
+        self.tasks.retain(|id, _| query.is_sample || query.tasks.iter().any(|task| task.id == *id));
+        if query.updated != self.updated || self.tasks.len() < known {
+            (self.baseline, self.searched) = (None, None);
+        }
+        self.baseline = baseline.map(Box::new).or(self.baseline.take());
+        self.searched = query.search.map(|_| now).or(self.searched);
+
+        let mut fault = None;
+        for (task, read) in query.tasks.iter().zip(tasks) {
+            let known = self.tasks.entry(task.id.clone()).or_default();
+            match read {
+                Ok(activity) => known.add(activity),
+                Err(why) => fault = Some(why),
             }
-            for error in &mut found.errors {
-                let Some(known) = before.found.errors.iter().find(|known| known.kind == error.kind) else { continue };
-                // An error that has stopped and comes again has a new beginning.
-                if before.goes_on(known) {
-                    error.past = error.past.or(known.past);
-                }
-                if known.last == error.last && error.requests.is_none() {
-                    error.quiet = error.quiet.max(known.quiet + read.since(before.read));
-                }
+            // Without a search, the last minutes are all that is judged. With one, the last hour is, and what it has found.
+            let last = known.last_record().unwrap_or_default();
+            known.forget(match self.searched {
+                Some(searched) => Period { from: searched, to: last.before(UNATTENDED + SPAN) },
+                None => Period::ending(last.before(RECENT), Duration::MAX),
+            });
+        }
+
+        let sum = self.sum();
+        let covered = sum.covered(Period::ending(now, SPAN));
+        let was_cut = matches!(self.unread, Some(Unread::Cut(_))) && covered + SLACK < SPAN;
+        self.unread = fault.or((was_cut || (is_cut && !query.is_sample)).then_some(Unread::Cut(covered)));
+        self.has_gaps = query.is_sample && (self.has_gaps || is_cut);
+        let last_error = self.errors.iter().map(|error| error.last).max();
+        self.judge(&sum, now);
+
+        let is_partial = self.has_gaps || query.tasks.len() < self.tasks.len();
+        let is_fresh = |error: &LoggedError| Some(error.last) > last_error;
+        let may_count = |error: &LoggedError| matches!(error.weight, Weight::Firm | Weight::Undecided | Weight::Seldom);
+        let has_error = self.errors.iter().any(|error| error.weight <= Weight::Undecided && error.goes_on());
+        let is_new = service.has_new_revision() && query.updated.is_some_and(|at| now.since(at) < NEW_REVISION);
+        self.lacks = Lacks {
+            whole: is_partial && self.errors.iter().any(|error| may_count(error) && is_fresh(error)),
+            baseline: self.baseline.is_none() && (has_error || (is_new && sum.may_have_stopped_with_deploy(now))),
+            search: self.searched.is_none() && has_error && !sum.has_start,
+        };
+        (self.read, self.updated, self.earlier) = (now, query.updated, earlier);
+    }
+
+    fn judge(&mut self, sum: &Activity, now: Time) {
+        // The beginning of an error is known only after a search, or if the log was read from its start.
+        let baseline = self.baseline.as_deref().filter(|_| self.searched.is_some() || sum.has_start);
+        let mut errors = baseline.map_or_else(|| sum.errors(now), |baseline| sum.compared_errors(baseline, now));
+        for error in &mut errors {
+            let by_our_clock = sum.covered(Period { from: error.last, to: now });
+            let known = self.errors.iter().find(|known| known.sign == error.sign && known.last == error.last);
+            if by_our_clock > CLOCK_ERROR {
+                error.quiet = by_our_clock;
+            } else if let Some(known) = known.filter(|_| error.requests.is_none()) {
+                error.quiet = error.quiet.max(known.quiet + sum.covered(Period { from: self.read, to: now }));
             }
         }
-        Self { found, read, earlier }
+        // A new error matters more than one that the service has always logged.
+        errors.sort_by_key(|error| {
+            (
+                !error.goes_on(),
+                error.weight,
+                ErrorOnset::of(error),
+                error.requests.is_none(),
+                std::cmp::Reverse(error.count),
+            )
+        });
+        self.errors = errors;
+        self.visits = (sum.visits(Period::ending(now, SPAN)), sum.covered(Period::ending(now, SPAN)));
+        self.is_of_proxy = sum.is_of_proxy;
+        self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
     }
 
-    fn quiet(&self, error: &LoggedError) -> Duration {
-        let by_our_clock = self.read.since(error.last);
-        if by_our_clock > CLOCK_ERROR { by_our_clock } else { error.quiet }
+    /// Returns what an error that goes on proves about earlier revisions. One that worked is the end of a row of failures.
+    fn earlier_runs(&self) -> &[EarlierRun] {
+        let runs = self.baseline.as_ref().map_or(&[][..], |baseline| &baseline.earlier_runs);
+        match self.ongoing().map(ErrorOnset::of) {
+            Some(ErrorOnset::WithDeploy) => runs,
+            Some(_) if matches!(runs, [EarlierRun::Erred { .. }, ..]) => runs,
+            _ => &[],
+        }
     }
 
-    fn goes_on(&self, error: &LoggedError) -> bool {
-        error.recurs() && self.quiet(error) <= error.telling_pause()
-    }
-
-    /// Iterates over the errors that recur and have not stopped.
-    pub(crate) fn all_ongoing(&self) -> impl Iterator<Item = &LoggedError> {
-        self.found.errors.iter().filter(|error| self.goes_on(error))
-    }
-
-    /// A new error matters more than one that the service has always logged.
     fn ongoing(&self) -> Option<&LoggedError> {
-        self.all_ongoing().min_by_key(|error| ErrorOnset::of(error))
+        self.errors.first().filter(|error| error.weight == Weight::Firm && error.goes_on())
     }
 }
 
 /// An error that has not come for a time.
 pub(crate) struct StoppedError<'a> {
     pub error: &'a LoggedError,
+    /// For how long no error has come at all.
     pub quiet: Duration,
 }
 
 impl World {
-    pub(super) fn take_running_log(&mut self, service: ServiceId, found: Box<Postmortem>, now: Time) {
-        if let Some(log) = self.tasks.get_mut(&service) {
-            found.earlier_runs.iter().for_each(|run| log.note_earlier_run(run));
+    pub(super) fn take_log_reading(&mut self, reading: LogReading, now: Time) {
+        let id = reading.query.service.clone();
+        let mut log = self.running_logs.by_service.remove(&id).unwrap_or_default();
+        let Some(service) = self.services.get(&id) else { return };
+        log.take(reading, service, now);
+
+        if let Some(tasks) = self.tasks.get_mut(&id) {
+            log.earlier_runs().iter().for_each(|run| tasks.note_earlier_run(run));
         }
-        let before = self.running_logs.remove(&service);
-        self.running_logs.insert(service, RunningLog::new(found, now, before));
+
+        let heard = self.running_tasks(&id).filter(|task| log.tasks.get(&task.id).is_some_and(|own| !own.is_empty()));
+        let nodes: Vec<NodeId> = heard.filter_map(|task| task.node.clone()).collect();
+        self.running_logs.readable_nodes.extend(nodes);
+        if log.lacks == Lacks::default() {
+            self.running_logs.incomplete.remove(&id);
+        } else {
+            self.running_logs.incomplete.insert(id.clone());
+        }
+        self.running_logs.by_service.insert(id, log);
     }
 
-    /// `None` also if the task that was read no longer runs.
+    /// `None` also if none of the tasks that were read still runs.
     pub(crate) fn running_log(&self, service: &ServiceId) -> Option<&RunningLog> {
-        self.running_logs.get(service).filter(|log| self.running_tasks(service).any(|task| task.id == log.found.task))
+        let log = self.running_logs.by_service.get(service)?;
+        self.running_tasks(service).any(|task| log.tasks.contains_key(&task.id)).then_some(log)
     }
 
-    /// Returns whether the log of a running task could be read.
-    pub(crate) fn knows_running_log(&self, service: &ServiceId) -> bool {
-        self.running_log(service).is_some_and(|log| log.found.last_words.is_ok())
+    /// Iterates over the services whose last reading calls for another one.
+    pub(crate) fn incomplete_logs(&self) -> impl Iterator<Item = &Service> {
+        self.running_logs.incomplete.iter().filter_map(|id| self.services.get(id))
+    }
+
+    /// Returns why it is not known whether the running tasks of a service log errors; `None` if that is known.
+    pub(crate) fn why_unread(&self, service: &Service) -> Option<Unread> {
+        if let Some(driver) = &service.unreadable_log {
+            return Some(Unread::Driver(driver.clone()));
+        }
+        let Some(log) = self.running_log(&service.id) else { return Some(Unread::NotYet) };
+        if log.ongoing().is_some() {
+            return None;
+        }
+        if log.errors.iter().any(|error| error.weight == Weight::Undecided && error.goes_on()) {
+            return Some(Unread::NotYet);
+        }
+        let is_readable = |node: &NodeId| self.running_logs.readable_nodes.contains(node);
+        let is_empty = log.tasks.values().all(Activity::is_empty)
+            && !self.running_tasks(&service.id).filter_map(|task| task.node.as_ref()).all(is_readable);
+        log.unread.clone().or(is_empty.then_some(Unread::Empty))
+    }
+
+    pub(crate) fn knows_running_log(&self, service: &Service) -> bool {
+        self.why_unread(service).is_none()
     }
 
     pub(crate) fn last_log_read(&self, service: &ServiceId) -> Option<Time> {
-        self.postmortem(service).map(|(_, read)| read).max(self.running_logs.get(service).map(|log| log.read))
+        let running = self.running_logs.by_service.get(service).map(|log| log.read);
+        self.postmortem(service).map(|(_, read)| read).max(running)
     }
 
-    /// Returns the error that a running task kept writing until its log was read.
+    /// Returns the error that marks a service: its tasks kept writing it until their logs were read.
     pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.ongoing()
     }
 
-    /// Returns whether a running task keeps logging an error that came with its revision, or with one that this failed to fix.
+    /// Returns whether its tasks keep logging an error that came with their revision, or with one that this failed to fix.
     pub(crate) fn errs_since_deploy(&self, service: &ServiceId) -> bool {
         let Some(log) = self.running_log(service) else { return false };
         match log.ongoing().map(ErrorOnset::of) {
             Some(ErrorOnset::WithDeploy) => true,
-            Some(ErrorOnset::Older) => matches!(log.found.earlier_runs.first(), Some(EarlierRun::Erred { .. })),
+            Some(ErrorOnset::Older) => !log.earlier_runs().is_empty(),
             _ => false,
         }
     }
 
-    /// Returns when a running task last logged any error, also a single one.
-    pub fn last_logged_error(&self, service: &ServiceId) -> Option<Time> {
-        self.running_log(service)?.found.errors.iter().map(|error| error.last).max()
-    }
+    /// Returns the error that marked a service until a few minutes ago, unless one goes on.
+    pub(crate) fn stopped_error(&self, service: &Service) -> Option<StoppedError<'_>> {
+        let log = self.running_log(&service.id).filter(|log| log.ongoing().is_none() && log.unread.is_none())?;
+        let has_stopped = |error: &&LoggedError| error.recurs() && !error.goes_on() && error.weight == Weight::Firm;
+        let error = log.earlier.as_deref().or_else(|| log.errors.iter().find(has_stopped))?;
 
-    /// Returns the error that a service logged until a few minutes ago, unless one goes on.
-    pub(crate) fn stopped_error(&self, service: &ServiceId) -> Option<StoppedError<'_>> {
-        let log = self.running_log(service).filter(|log| log.found.last_words.is_ok() && log.ongoing().is_none())?;
-        let error = log.earlier.as_ref().or_else(|| log.found.errors.iter().find(|error| error.recurs()))?;
-        let task = self.running_tasks(service).find(|task| task.id == log.found.task)?;
-
-        let latest = log.found.errors.iter().find(|own| own.kind == error.kind).map(|own| own.last);
-        let last = latest.unwrap_or_default().max(error.last);
-        let quiet = log.read.since(task.since.unwrap_or(last).max(last));
-        (log.read.since(last) < RECENT).then_some(StoppedError { error, quiet })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::swarm::postmortem::ErrorPast;
-
-    #[test]
-    fn an_error_keeps_its_past_only_while_it_goes_on() {
-        let reading = |last: i64, quiet: u64, past| {
-            let quiet = Duration::from_secs(quiet);
-            let errors = vec![LoggedError { count: 5, last: Time(last), quiet, past, ..LoggedError::default() }];
-            Box::new(Postmortem {
-                task: "t".into(),
-                created: None,
-                node: None,
-                last_words: Ok(None),
-                output: Vec::new(),
-                is_running: true,
-                errors,
-                earlier_interval: None,
-                earlier_runs: Vec::new(),
-                was_out_of_memory: None,
-                stale_volume: None,
-            })
-        };
-        for (quiet, is_kept) in [(1, true), (30, false)] {
-            let first = RunningLog::new(reading(0, quiet, Some(ErrorPast::default())), Time(30_000), None);
-            let second = RunningLog::new(reading(40_000, 0, None), Time(40_000), Some(first));
-            assert_eq!(second.found.errors[0].past.is_some(), is_kept, "quiet for {quiet} s");
+        let latest = log.errors.iter().filter(|own| own.is_like(error)).map(|own| own.last).max();
+        if log.read.since(latest.unwrap_or_default().max(error.last)) >= RECENT {
+            return None;
         }
+        let tasks = self.running_tasks(&service.id).filter(|task| log.tasks.contains_key(&task.id));
+        let started = tasks.filter_map(|task| task.since).min();
+        let any_error = log.errors.iter().filter(|own| own.weight != Weight::Warning).map(|own| own.last).max();
+        Some(StoppedError { error, quiet: log.read.since(started.max(any_error).unwrap_or_default().max(error.last)) })
     }
 }

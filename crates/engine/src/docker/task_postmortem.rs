@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::last_words::{Activity, LogTail};
+use pinnace_core::diagnosis::last_words::LogTail;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::timeline::activity::Activity;
 use serde::Deserialize as _;
 use serde_json::Value;
 
@@ -20,10 +21,8 @@ use pinnace_core::text::masked_lines;
 const LINES: [u32; 2] = [200, 5000];
 
 impl Docker {
-    /// Also returns what its log had besides words.
-    ///
     /// `log` reads so many of the task's last lines. Without its spec they could not be masked, and are not read.
-    pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> (Postmortem, Option<Activity>)
+    pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> Postmortem
     where
         F: Future<Output = Result<Vec<LogEntry>, DockerError>>,
     {
@@ -36,32 +35,20 @@ impl Docker {
             node: task["NodeID"].as_str().map(NodeId::from),
             last_words: fault.map_or(Ok(None), Err),
             output: Vec::new(),
-            is_running: status["State"] == "running",
-            errors: Vec::new(),
-            earlier_interval: None,
-            earlier_runs: Vec::new(),
             was_out_of_memory: None,
             stale_volume: None,
         };
         let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
-        let mut activity = None;
         for lines in container.into_iter().flat_map(|_| LINES) {
             let read = log(lines).await.map_err(|fault| fault.why());
             match read.and_then(|log| add_log(&mut found, &log, lines, spec)) {
-                Ok((own, is_mostly_trace)) => {
-                    if !activity.insert(own).is_whole() && is_mostly_trace {
-                        continue;
-                    }
-                }
+                Ok(true) => continue,
                 Err(why) if found.output.is_empty() => found.last_words = Err(why),
-                Err(_) => {}
+                Ok(false) | Err(_) => {}
             }
             break;
         }
-        for error in found.errors.iter_mut().filter(|error| error.recurs()) {
-            self.find_owners(&task, &mut error.words).await;
-        }
-        if !found.is_running {
+        if status["State"] != "running" {
             if let Ok(Some(words)) = &mut found.last_words {
                 self.find_owners(&task, words).await;
             }
@@ -73,7 +60,23 @@ impl Docker {
             }
             found.stale_volume = self.stale_volume(&task).await;
         }
-        (found, activity)
+        found
+    }
+
+    /// Returns the counts of a running task with its errors in words. `count` gets its variables and its command, to mask those.
+    pub(crate) async fn quote(
+        &self,
+        id: &str,
+        count: impl FnOnce(&[String], &[String]) -> Activity,
+    ) -> Result<Activity, DockerError> {
+        let task = self.get::<Value>("reading a task", &format!("/tasks/{}", encoded(id))).await?;
+        let (variables, command) = to_mask(&task["Spec"]["ContainerSpec"]);
+        let mut activity = count(&variables, &command);
+        let examples: Vec<_> = activity.examples_mut().collect();
+        for words in examples {
+            self.find_owners(&task, words).await;
+        }
+        Ok(activity)
     }
 
     async fn stale_volume(&self, task: &Value) -> Option<StaleVolume> {
@@ -128,8 +131,8 @@ fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
     (words(&spec["Env"]), [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat())
 }
 
-/// Takes in the answer to a request for so many lines. Also returns whether errors may be above them.
-fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -> Result<(Activity, bool), String> {
+/// Takes in the answer to a request for so many lines. Returns whether errors may be above them.
+fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -> Result<bool, String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
     if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
@@ -138,9 +141,5 @@ fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
-    let activity = tail.activity(&own, log.len() < asked as usize);
-    if found.is_running {
-        found.errors = tail.errors(&own, &activity);
-    }
-    Ok((activity, tail.is_mostly_trace()))
+    Ok(log.len() >= asked as usize && tail.is_mostly_trace())
 }

@@ -32,7 +32,8 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Repairs { .. }
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
-        | ChangeEventKind::Erring { .. }
+        | ChangeEventKind::WatchesLogs { .. }
+        | ChangeEventKind::LogChecked { .. }
         | ChangeEventKind::Repeats { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}

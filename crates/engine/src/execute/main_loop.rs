@@ -9,8 +9,8 @@ use pinnace_core::plan::{Direction, Inverse, StepState};
 
 use super::gates::Gates;
 use super::lease::LeaseLost;
+use super::log_checks::Confirmation;
 use super::run::ChangeRun;
-use crate::deploy_errors::Confirmation;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);
@@ -144,7 +144,7 @@ impl ChangeRun {
         })
         .await?;
         let confirmation = if state == ChangeState::Done { Confirmation::Awaited } else { Confirmation::Skipped };
-        Box::pin(self.look_for_new_errors(confirmation)).await;
+        Box::pin(self.check_logs(confirmation)).await;
         if let Some(release) = Box::pin(self.keep_release()).await {
             self.emit(ChangeEventKind::Kept { release });
         }

@@ -64,7 +64,9 @@ impl ChangeRun {
             self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.label());
         if was_cut_short
             || self.progress.is_too_early()
-            || self.progress.steps.iter().any(|step| step.state == StepState::Updating || step.has_erring_release())
+            || self.progress.steps.iter().any(|step| step.state == StepState::Updating)
+            || self.progress.erring_service().is_some()
+            || self.progress.unrepaired_service().is_some()
         {
             return None;
         }

@@ -1,25 +1,15 @@
 //! The target of a redirect.
 
 use http::{HeaderValue, Uri};
+use url::Url;
 
-/// Resolves a `Location` header against the request's URL: an absolute URL, `//host/path`, an absolute or a relative
-/// path.
+/// Resolves a `Location` header against the request's URL, as a browser does.
 ///
 /// `None` if it is no usable URL.
 pub(crate) fn join(from: &Uri, location: &HeaderValue) -> Option<Uri> {
-    let (location, scheme, host) = (location.to_str().ok()?, from.scheme_str()?, from.authority()?);
-    let location = location.split('#').next()?;
-    let text = if location.starts_with("http://") || location.starts_with("https://") {
-        location.to_owned()
-    } else if let Some(rest) = location.strip_prefix("//") {
-        format!("{scheme}://{rest}")
-    } else if location.starts_with('/') {
-        format!("{scheme}://{host}{location}")
-    } else {
-        let folder = from.path().rsplit_once('/').map_or("", |(folder, _)| folder);
-        format!("{scheme}://{host}{folder}/{location}")
-    };
-    text.parse().ok().filter(|uri: &Uri| uri.authority().is_some())
+    let mut to = Url::parse(&from.to_string()).ok()?.join(str::from_utf8(location.as_bytes()).ok()?).ok()?;
+    to.set_fragment(None);
+    matches!(to.scheme(), "http" | "https").then(|| to.as_str().parse().ok())?
 }
 
 #[cfg(test)]
@@ -31,11 +21,17 @@ mod tests {
         let from: Uri = "https://reg:5000/v2/a/blobs/x?y=1".parse().unwrap();
         for (location, to) in [
             ("https://cdn/x?sig=1", Some("https://cdn/x?sig=1")),
+            ("HTTP://cdn/x", Some("http://cdn/x")),
             ("//cdn/x#part", Some("https://cdn/x")),
             ("/other", Some("https://reg:5000/other")),
             ("z", Some("https://reg:5000/v2/a/blobs/z")),
+            ("./z", Some("https://reg:5000/v2/a/blobs/z")),
+            ("../../z", Some("https://reg:5000/v2/z")),
+            ("?y=2", Some("https://reg:5000/v2/a/blobs/x?y=2")),
+            ("/a b", Some("https://reg:5000/a%20b")),
             ("https://", None),
             ("http://a b/", None),
+            ("mailto:a@b", None),
         ] {
             let joined = join(&from, &HeaderValue::from_static(location));
             assert_eq!(joined.map(|uri| uri.to_string()).as_deref(), to, "{location}");

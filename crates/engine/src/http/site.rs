@@ -17,6 +17,8 @@ pub struct Site {
     /// Without credentials.
     pub(crate) uri: Uri,
     pub(crate) login: Option<HeaderValue>,
+    /// Set if it answered with content before the deploy.
+    pub(crate) had_page: bool,
 }
 
 impl Site {
@@ -45,7 +47,12 @@ impl Site {
         let target = format!("/{}", target.strip_prefix('/').unwrap_or(&target));
         let uri = format!("{scheme}://{host}{target}").parse::<Uri>().ok();
         let uri = uri.filter(|uri| uri.host().is_some_and(|host| !host.is_empty())).ok_or("it has no valid host")?;
-        Ok(Self { name: format!("{scheme}://{host}{}", uri.path()), uri, login: login.and_then(basic) })
+        Ok(Self {
+            name: format!("{scheme}://{host}{}", uri.path()),
+            uri,
+            login: login.and_then(basic),
+            had_page: false,
+        })
     }
 
     /// Returns the site that a `Location` header leads to. The login goes along only to the same server, or to its usual port for TLS.
@@ -93,7 +100,7 @@ mod tests {
     fn a_login_follows_a_redirect_only_to_its_own_server() {
         for (from, location, name, keeps_login) in [
             ("http://ci:pw@a/up", "/login?next=hidden", "http://a/login", true),
-            ("http://ci:pw@a:8080/up", "https://A/up", "https://A/up", true),
+            ("http://ci:pw@a:8080/up", "https://A/up", "https://a/up", true),
             ("https://ci:pw@a/up", "http://a/up", "http://a/up", false),
             ("https://ci:pw@a/up", "https://a:8443/up", "https://a:8443/up", false),
             ("https://ci:pw@a/up", "https://hidden@b/up", "https://b/up", false),

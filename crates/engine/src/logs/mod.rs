@@ -2,6 +2,7 @@
 //!
 //! A node that does not answer holds up nothing but the end of a stream, so it is found separately, and reported.
 
+pub(crate) mod counting;
 mod joiner;
 mod repeats;
 mod task_directory;
@@ -36,8 +37,8 @@ const AGAIN: Duration = Duration::from_secs(3);
 const SETTLED: Duration = Duration::from_millis(500);
 /// The time for which the rest of a long line is awaited; then its beginning is shown without it.
 const REST: Duration = Duration::from_secs(5);
-/// The most bytes that are kept of each of a task's last lines, which are shown as an excerpt.
-const EXCERPT: usize = 8000;
+/// The most bytes that are kept of a task's last lines, in equal shares. A line of JSON cannot be read without its end.
+const EXCERPT: usize = 40_000_000;
 /// The number of existing lines of all tasks that are read unless the request names a number or a time.
 const TAIL: u32 = 50_000;
 
@@ -93,7 +94,7 @@ pub async fn read_logs(
 /// # Errors
 /// A fault if the task does not exist any more or its node does not answer.
 pub async fn last_lines(docker: &Docker, task: &str, most: u32) -> Result<Vec<LogEntry>, DockerError> {
-    last_lines_within(docker, task, most, EXCERPT).await
+    last_lines_within(docker, task, most, EXCERPT / most.max(1) as usize).await
 }
 
 /// The same, and keeps so many bytes of each.
@@ -103,28 +104,12 @@ pub(crate) async fn last_lines_within(
     most: u32,
     bytes: usize,
 ) -> Result<Vec<LogEntry>, DockerError> {
-    read_lines(docker, task, LogRange { tail: Some(most), ..LogRange::default() }, usize::MAX, bytes).await
-}
-
-/// Reads the first lines that a task's node still has. The engine has no option for that, so the stream is closed after them.
-pub(crate) async fn first_lines(docker: &Docker, task: &str, most: usize) -> Result<Vec<LogEntry>, DockerError> {
-    read_lines(docker, task, LogRange::default(), most, EXCERPT).await
-}
-
-async fn read_lines(
-    docker: &Docker,
-    task: &str,
-    range: LogRange,
-    most: usize,
-    bytes: usize,
-) -> Result<Vec<LogEntry>, DockerError> {
+    let range = LogRange { tail: Some(most), ..LogRange::default() };
     let turn = docker.log_turn(range).await;
     let read = async {
         let mut stream = docker.logs_in_turn(turn, LogTarget::Task(task), range).await?;
         let (mut joiner, mut lines) = (LineJoiner::new(bytes), Vec::new());
-        while lines.len() < most
-            && let Some(piece) = stream.next().await
-        {
+        while let Some(piece) = stream.next().await {
             joiner.push(piece?, &mut lines);
         }
         lines.extend(joiner.release(Instant::now()));

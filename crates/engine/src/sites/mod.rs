@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use pinnace_core::plan::ProposedSite;
-use pinnace_core::rollout::{SiteAnswer, Verification};
+use pinnace_core::rollout::{LABEL_DISCOVERY, SiteAnswer, Verification};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{NodeState, Task};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::time::{Time, span};
 
 use self::request::REQUEST_TIMEOUT;
 use crate::docker::Docker;
@@ -24,33 +25,41 @@ fn request_limit(available: Option<Duration>) -> Duration {
 }
 
 impl NamedSites {
-    /// Returns the clearest wrong answer, if there is one.
-    async fn ask(&self, docker: &Docker, limit: Duration) -> SiteAnswer {
+    /// Returns the clearest wrong answer, if there is one, and for each address whether it has a page.
+    async fn ask(&self, docker: &Docker, limit: Duration) -> (SiteAnswer, Vec<bool>) {
         let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site, limit))).await;
-        let worst =
-            answers.into_iter().min_by_key(|answer| (answer.passes(), answer.is_unreached(), answer.is_proof()));
-        worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned()))
+        let pages = answers.iter().map(|(answer, has_content)| answer.is_proof() && *has_content).collect();
+        let answers = answers.into_iter().map(|(answer, _)| answer);
+        let worst = answers.min_by_key(|answer| (answer.passes(), answer.is_unreached(), answer.is_proof()));
+        (worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned())), pages)
     }
 
     /// Asks them before a deploy, and keeps their addresses for its steps. A site that hangs leaves most of the time to the deploy.
     pub async fn propose(all: &[Self], docker: &Docker, deadline: Option<Duration>) -> Vec<ProposedSite> {
-        docker.hold_sites(all);
         let limit = request_limit(deadline.map(|deadline| deadline.saturating_sub(docker.clock().boottime()) / 10));
         let propose = async |sites: &Self| {
-            let answers = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker, limit))).await;
-            ProposedSite {
+            let rounds = join_all((0..Verification::ROUNDS).map(|_| sites.ask(docker, limit))).await;
+            let (answers, pages): (Vec<SiteAnswer>, Vec<Vec<bool>>) = rounds.into_iter().unzip();
+            let mut asked = sites.clone();
+            for (at, site) in asked.sites.iter_mut().enumerate() {
+                site.had_page = pages.iter().all(|round| round[at]);
+            }
+            let proposed = ProposedSite {
                 name: sites.name.clone(),
                 fault: answers.iter().find(|answer| !answer.passes()).map(ToString::to_string),
                 has_worked: answers.iter().any(SiteAnswer::passes),
                 no_proof: answers.iter().find(|answer| answer.passes() && !answer.is_proof()).map(ToString::to_string),
-            }
+            };
+            (asked, proposed)
         };
-        join_all(all.iter().map(propose)).await
+        let (asked, proposed): (Vec<Self>, _) = join_all(all.iter().map(propose)).await.into_iter().unzip();
+        docker.hold_sites(&asked);
+        proposed
     }
 }
 
 pub enum SiteStanding {
-    /// With a good answer, which has to repeat. That takes only seconds, so no timeout ends it.
+    /// With a good answer that has to repeat, or with the wait for a proxy. That takes only seconds, so no timeout ends it.
     Confirms(String),
     /// With what it waits for: old tasks, or an answer that has yet to become good.
     Waits(String),
@@ -67,6 +76,8 @@ pub struct SiteCheck {
     stack: String,
     /// Those whose old tasks may still answer.
     services: Vec<ServiceId>,
+    /// When labels were last written from which a proxy may take its routes.
+    relabelled: Option<Time>,
     began: Option<Duration>,
     verification: Verification,
 }
@@ -75,8 +86,8 @@ impl SiteCheck {
     /// The pause between two looks.
     pub const PAUSE: Duration = Duration::from_secs(1);
 
-    pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>) -> Self {
-        Self { sites, stack, services, began: None, verification: Verification::default() }
+    pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>, relabelled: Option<Time>) -> Self {
+        Self { sites, stack, services, relabelled, began: None, verification: Verification::default() }
     }
 
     /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached. No request lasts long beyond the
@@ -87,7 +98,14 @@ impl SiteCheck {
             return SiteStanding::Waits("it is asked once the old tasks have stopped".to_owned());
         }
         self.services.clear();
-        let answer = self.sites.ask(docker, request_limit(deadline.map(|deadline| deadline.saturating_sub(now)))).await;
+        if self.relabelled.is_some_and(|at| docker.clock().now().since(at) < LABEL_DISCOVERY) {
+            let wait = span(LABEL_DISCOVERY);
+            return SiteStanding::Confirms(format!(
+                "it is asked {wait} after the change of labels, once a proxy has read them"
+            ));
+        }
+        let (answer, _) =
+            self.sites.ask(docker, request_limit(deadline.map(|deadline| deadline.saturating_sub(now)))).await;
         match self.verification.take(&answer, docker.clock().boottime(), stuck) {
             Some(Ok(())) if !answer.is_proof() => SiteStanding::Unverified(format!("not verified: {answer}")),
             Some(Ok(())) => {

@@ -8,7 +8,8 @@ use futures_util::FutureExt as _;
 use http::header::{ACCEPT, AUTHORIZATION, LOCATION, PROXY_AUTHORIZATION, USER_AGENT};
 use http::response::Parts;
 use http::{HeaderValue, Request, Uri};
-use http_body_util::Full;
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Incoming;
 use pinnace_core::rollout::SiteAnswer;
 use pinnace_core::text::sanitize::{clean, without_middle};
 use pinnace_core::time::span;
@@ -18,6 +19,8 @@ use crate::docker::{Docker, EngineAddress};
 use crate::http::{ConnectError, Connection, Connector, Proxies, Trust, client_config, deepest, find, pool};
 
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest wait for the first byte of a page.
+const FIRST_BYTE: Duration = Duration::from_secs(1);
 /// The most redirects that are followed.
 const REDIRECTS: usize = 10;
 /// The most bytes that are shown of an address to which a site redirects.
@@ -34,35 +37,40 @@ async fn dial(uri: &Uri) -> Result<Connection, ConnectError> {
     }
 }
 
-/// Asks a site, and follows its redirects on the same host, within `limit`.
-pub(super) async fn ask(docker: &Docker, site: &Site, limit: Duration) -> SiteAnswer {
+/// Asks a site, and follows its redirects on the same host, within `limit`. Also returns whether it answered with content.
+pub(super) async fn ask(docker: &Docker, site: &Site, limit: Duration) -> (SiteAnswer, bool) {
     let answer = tokio::time::timeout(limit, follow(docker, site.clone())).await;
-    answer.unwrap_or_else(|_| SiteAnswer::Silent(format!("no answer in {}", span(limit))))
+    match answer.unwrap_or_else(|_| (SiteAnswer::Silent(format!("no answer in {}", span(limit))), false)) {
+        (SiteAnswer::Status { status: 200, .. }, false) if site.had_page => (SiteAnswer::Emptied, false),
+        answer => answer,
+    }
 }
 
-async fn follow(docker: &Docker, mut site: Site) -> SiteAnswer {
+async fn follow(docker: &Docker, mut site: Site) -> (SiteAnswer, bool) {
     let mut at = None;
     for _ in 0..=REDIRECTS {
-        let answer = match request(docker, &site).await {
+        let (answer, has_content) = match request(docker, &site).await {
             Ok(answer) => answer,
-            Err(why) => return SiteAnswer::Silent(at.map_or_else(|| why.clone(), |at| format!("at {at}: {why}"))),
+            Err(why) => {
+                return (SiteAnswer::Silent(at.map_or_else(|| why.clone(), |at| format!("at {at}: {why}"))), false);
+            }
         };
         let location = answer.headers.get(LOCATION).filter(|_| answer.status.is_redirection());
         let Some(next) = location.and_then(|location| site.redirected(location)) else {
-            return SiteAnswer::Status { status: answer.status.as_u16(), at };
+            return (SiteAnswer::Status { status: answer.status.as_u16(), at }, has_content);
         };
         let name = without_middle(clean(&next.name), LONGEST_NAME);
         if !site.has_host_of(&next) {
-            return SiteAnswer::LeadsAway(name);
+            return (SiteAnswer::LeadsAway(name), false);
         }
         site = next;
         at = Some(name);
     }
-    SiteAnswer::RedirectLoop
+    (SiteAnswer::RedirectLoop, false)
 }
 
 /// Each request has a connection of its own, so that a load balancer may choose another task. Nothing of it is logged.
-async fn request(docker: &Docker, site: &Site) -> Result<Parts, String> {
+async fn request(docker: &Docker, site: &Site) -> Result<(Parts, bool), String> {
     // The sites of a swarm in this process are in it too.
     let simulated = if let EngineAddress::Memory(open) = &docker.endpoint().host {
         Some(Connector::Memory(Arc::clone(open)))
@@ -91,7 +99,10 @@ async fn request(docker: &Docker, site: &Site) -> Result<Parts, String> {
         headers.extend(proxy.login.map(|login| (PROXY_AUTHORIZATION, login)));
     }
     match pool(connect, REQUEST_TIMEOUT).request(request).await {
-        Ok(answer) => Ok(answer.into_parts().0),
+        Ok(answer) => {
+            let (head, body) = answer.into_parts();
+            Ok((head, has_content(body).await))
+        }
         Err(error) => Err(clean(&match find::<ConnectError>(&error) {
             Some(failed @ (ConnectError::Refused { .. } | ConnectError::Handshake { .. })) => {
                 format!("{failed}: {}", deepest(failed))
@@ -100,4 +111,10 @@ async fn request(docker: &Docker, site: &Site) -> Result<Parts, String> {
             None => format!("no answer: {}", deepest(&error)),
         })),
     }
+}
+
+/// Reads no more than the first bytes. A page that is slow to begin is not empty.
+async fn has_content(mut body: Incoming) -> bool {
+    let first = tokio::time::timeout(FIRST_BYTE, body.frame()).await;
+    !matches!(first, Ok(None))
 }

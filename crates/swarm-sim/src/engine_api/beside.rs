@@ -20,6 +20,9 @@ pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> 
         answer.headers_mut().insert(http::header::LOCATION, location.parse().ok()?);
         return Some(Ok(answer));
     }
+    if sim.with(|world| world.has_empty_pages(host, port)) {
+        return Some(Ok(respond(200, "text/plain", full_body(String::new()))));
+    }
     let answer = sim.with(|world| match port {
         "3000" => Some(control_plane_api::answer(world, asked)),
         _ => host.starts_with("10.77.").then(|| world.ask_node(authority, &asked.path)),

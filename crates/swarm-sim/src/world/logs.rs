@@ -75,10 +75,23 @@ impl World {
         let later = later.and_then(|(seconds, text)| Some((seconds.parse::<Nanos>().ok()?, text)));
         if variable("SIM_LOGS").is_some() || later.is_some() {
             let first = variable("SIM_LOGS");
-            for nth in (1..=ended.saturating_sub(began) / SECOND).rev().take(most) {
+            // Without a later line, it falls silent.
+            let silent_from = later.filter(|(_, text)| text.is_empty()).map_or(Nanos::MAX, |(from, _)| from);
+            for nth in (1..=(ended.saturating_sub(began) / SECOND).min(silent_from)).rev().take(most) {
                 let text = later.filter(|(from, _)| nth >= *from).map(|(_, text)| text).or(first);
-                lines.extend(text.map(|text| line(began + nth * SECOND, 2, text.to_owned())));
+                lines.extend(
+                    text.filter(|text| !text.is_empty()).map(|text| line(began + nth * SECOND, 2, text.to_owned())),
+                );
             }
+        }
+        // Each variable `SIM_LOGS_EVERY…` has an interval in milliseconds, and a line.
+        let variables = task.spec.container_list("Env").iter().filter_map(|entry| entry.as_str()?.split_once('='));
+        for (_, value) in variables.filter(|(name, _)| name.starts_with("SIM_LOGS_EVERY")) {
+            let Some((every, text)) = value.split_once(' ') else { continue };
+            let Some(every) = every.parse::<Nanos>().ok().filter(|every| *every > 0) else { continue };
+            let every = every * (SECOND / 1000);
+            let times = (1..=ended.saturating_sub(began) / every).rev().map(|nth| began + nth * every);
+            lines.extend(times.take_while(|at| *at >= from).take(most).map(|at| line(at, 1, text.to_owned())));
         }
         lines.extend(self.samples(task, ended).into_iter().map(|(at, text)| line(at, 1, text)));
         lines.extend(task.last_words.lines().map(|text| line(ended, 2, text.to_owned())));

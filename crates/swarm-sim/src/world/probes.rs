@@ -41,6 +41,13 @@ impl World {
         Some(variable(&task.spec, "SIM_REDIRECT")?.strip_prefix(path)?.strip_prefix(' ')?.to_owned())
     }
 
+    /// Returns whether the task at a published port answers with empty pages, as it does with `SIM_EMPTY`.
+    pub fn has_empty_pages(&self, host: &str, port: &str) -> bool {
+        let mut running = self.tasks.values().filter(|task| task.state == TaskState::Running);
+        running
+            .any(|task| self.published_port(task, host, port).is_some() && variable(&task.spec, "SIM_EMPTY").is_some())
+    }
+
     /// Returns the output of a command that runs pinnace's probe; `None` for any other.
     pub(super) fn run_probe(&self, command: &Value) -> Option<String> {
         let words: Vec<&str> = command.as_array()?.iter().filter_map(Value::as_str).collect();

@@ -83,6 +83,7 @@ fn is_about_services(seen: &Observation) -> bool {
         seen,
         Observation::Services(_)
             | Observation::Postmortem(..)
+            | Observation::Logs(_)
             | Observation::Usage(_)
             | Observation::ServiceIds(_)
             | Observation::SomeServices(_)

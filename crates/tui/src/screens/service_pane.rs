@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
-use pinnace_core::diagnosis::concerns::{self, ConcernKind};
-use pinnace_core::diagnosis::erring::{Erring, describe_quiet};
+use pinnace_core::diagnosis::concerns;
+use pinnace_core::diagnosis::erring::{Erring, describe_log};
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
@@ -157,10 +157,10 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     let world = &cluster.world;
     let mut facts = Vec::new();
     let mut add = |label, role, text: &str| facts.push(LabelledText::new(label, role, clean(text)));
-    for concern in concerns::of(world, service).iter().filter(|concern| concern.kind != ConcernKind::LogsErrors) {
+    for concern in concerns::of(world, service).iter().filter(|concern| !concern.kind.is_from_log()) {
         add("problem", StyleRole::Waiting, &concern.text);
     }
-    for line in describe_quiet(world, service) {
+    for line in describe_log(world, service) {
         add("log", StyleRole::Text, &line);
     }
     if let Some(old) = old_version(world, service) {

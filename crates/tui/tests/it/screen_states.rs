@@ -275,6 +275,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Checkup(_)
         | FactQuery::Usage(_)
         | FactQuery::Postmortem { .. }
+        | FactQuery::Logs(_)
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)

@@ -15,12 +15,14 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_engine::sites::NamedSites;
 
+use pinnace_core::diagnosis::erring::Purpose;
 use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
+use pinnace_core::swarm::Service;
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::world::World;
-use pinnace_engine::deploy_errors::Confirmation;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
+use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
 
 use self::unfinished::{Earlier, Successor, Turn};
 use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
@@ -261,11 +263,18 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     }
     let deployed = lately_deployed(world, world.members(group));
     let names: Vec<String> = deployed.into_iter().map(|service| service.name.clone()).collect();
-    let errors = session.cluster.new_errors(&names, None, Confirmation::Awaited).await;
-    let Some((name, error)) = errors.iter().find(|(_, error)| error.is_blamed) else { return Ok(Exit::Done) };
+    if names.is_empty() {
+        return Ok(Exit::Done);
+    }
+    let purpose = |_: &World, service: &Service| names.contains(&service.name).then_some(Purpose::Deploy);
+    let watch = LogsWatch::begin(&session.cluster, WatchedChange::default(), purpose).await;
+    let checks = watch.run(|wait| session.out.remark(wait)).await;
+    let blamed =
+        checks.iter().find_map(|(name, check)| Some((name, check.new_error.as_ref().filter(|error| error.is_blamed)?)));
+    let Some((name, error)) = blamed else { return Ok(Exit::Done) };
     Err(Failure {
         message: format!("{name} still logs errors since an earlier deploy: {}", error.text),
-        hint: format!("{} says what to do", Command::Why(name.clone())),
+        hint: format!("{} says what to do; `--on-errors report` lets the deploy pass", Command::Why(name.clone())),
         exit: Exit::Partial,
     })
 }

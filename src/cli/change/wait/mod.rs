@@ -6,26 +6,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pinnace_core::change::Wait;
+use pinnace_core::diagnosis::erring::Purpose;
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::postmortem::NewError;
 use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::time::{Time, span};
+use pinnace_core::timeline::activity::LogCheck;
 use pinnace_core::world::{World, selector};
-use pinnace_engine::deploy_errors::Confirmation;
+use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
 use serde_json::json;
 
 use super::outcome_text::Ending;
+use super::outcome_text::add_log_checks;
 use super::planning::{self, PlanWithInput};
-use super::result::new_error_json;
+use super::result::{ON_ERRORS, new_errors_json};
 use super::{apply, progress_text};
 use crate::cli::args::{OnErrors, SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
@@ -155,18 +157,18 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     };
 
     let mut verified = Vec::new();
-    let mut new_errors = Vec::new();
+    let mut checks = BTreeMap::new();
     if outcome < WaitEnd::Open {
-        verified = verify::run(&session, &group, sites, rows.keys().cloned().collect(), deadline, args.json).await;
+        let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
+        verified = verify::run(&session, &group, sites, &services, deadline, args.json).await;
         let changed = rows.keys().filter_map(|id| world.services.get(id)).filter(|service| deploy.has_changed(service));
         let names: Vec<String> = changed.map(|service| service.name.clone()).collect();
         let has_failed = verified.iter().any(|site| site.problem().is_some());
-        let confirmation = if has_failed { Confirmation::Skipped } else { Confirmation::Awaited };
-        new_errors = Box::pin(session.cluster.new_errors(&names, None, confirmation)).await;
-        blame_errors(&mut rows, &new_errors, args.on_errors);
+        checks = Box::pin(check_logs(&session, &names, has_failed, args.json)).await;
+        blame_errors(&mut rows, &checks, args.on_errors);
         outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
     }
-    let is_erring = new_errors.iter().any(|(_, error)| error.is_blamed);
+    let is_erring = checks.values().any(LogCheck::is_blamed);
     let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
     if !args.json {
         session.out.redraw(&Text::default());
@@ -190,7 +192,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let ids: Vec<ServiceId> = rows.keys().cloned().collect();
     let mut report =
         json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
-    report["new_errors"] = new_errors.iter().map(|(name, error)| new_error_json(name, error)).collect();
+    report["new_errors"] = new_errors_json(&checks);
     report["verified"] = verified.iter().map(verify::Verified::to_json).collect();
     if outcome == WaitEnd::Failed && stores_releases(&session).await {
         // What crashes may be a release already.
@@ -243,17 +245,15 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             session.out.print(&document);
         }
     }
-    let ended = conclude(&args.target, outcome, &rows, is_back);
+    let ended = conclude(&args.target, outcome, &rows, &checks, is_back);
     if args.json {
         session.out.json(&report);
     } else {
         let mut document = Document::default();
-        let is_told = |name: &str| rows.values().any(|row| row.name == name && row.tells_error);
-        for (name, error) in new_errors.iter().filter(|(name, _)| !is_told(name)) {
-            document.paragraph(Tone::Warning.of("  ! "), format!("{name}: {}", error.describe()));
-        }
-        session.out.print(&document);
+        checks.retain(|name, _| !rows.values().any(|row| row.name == *name && row.tells_error));
+        add_log_checks(&mut document, &checks, str::to_owned);
         list_passed(&session, outcome, &rows, &verified);
+        session.out.print(&document);
         let shown = if changed.is_empty() { &ids } else { &changed };
         let running =
             session.world().await.ok().and_then(|world| running_services(&world, shown, session.out.naming()));
@@ -266,15 +266,32 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     Ok(ended.verdict.into())
 }
 
+/// Watches the logs of the services with these names.
+async fn check_logs(session: &Session, names: &[String], is_brief: bool, is_quiet: bool) -> BTreeMap<String, LogCheck> {
+    if names.is_empty() {
+        return BTreeMap::new();
+    }
+    let purpose = |_: &World, service: &Service| names.contains(&service.name).then_some(Purpose::Deploy);
+    let watch =
+        LogsWatch::begin(&session.cluster, WatchedChange { is_brief, ..WatchedChange::default() }, purpose).await;
+    let tell = |wait: &str| {
+        if !is_quiet {
+            progress_text::tell(session, wait);
+        }
+    };
+    watch.run(tell).await
+}
+
 /// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
-fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, errors: &[(String, NewError)], chosen: OnErrors) {
+fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, checks: &BTreeMap<String, LogCheck>, chosen: OnErrors) {
     let outcome = match chosen {
         OnErrors::Fail => WaitEnd::Erring,
         OnErrors::RollBack => WaitEnd::Failed,
         OnErrors::Report => return,
     };
     for row in rows.values_mut() {
-        if let Some((_, error)) = errors.iter().find(|(name, error)| *name == row.name && error.is_blamed) {
+        let error = checks.get(&row.name).and_then(|check| check.new_error.as_ref());
+        if let Some(error) = error.filter(|error| error.is_blamed) {
             row.outcome = outcome;
             row.text = error.describe();
             row.tells_error = true;
@@ -290,7 +307,13 @@ fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
 }
 
 /// `rows` are those that decided the outcome.
-fn conclude(target: &str, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, is_back: bool) -> Outcome {
+fn conclude(
+    target: &str,
+    outcome: WaitEnd,
+    rows: &BTreeMap<ServiceId, Row>,
+    checks: &BTreeMap<String, LogCheck>,
+    is_back: bool,
+) -> Outcome {
     let first = rows.values().next().map_or(target, |row| &row.name);
     match outcome {
         WaitEnd::Done => Outcome::done(),
@@ -298,7 +321,8 @@ fn conclude(target: &str, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, is_
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
         WaitEnd::Erring => {
             let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes it";
-            Outcome { next: vec![undo], ..Outcome::erring("deploy", first) }
+            let instead = checks.get(first).and_then(|check| check.instead_of_undo(first));
+            Outcome { next: vec![instead.unwrap_or(undo), ON_ERRORS.into()], ..Outcome::erring("deploy", first) }
         }
         WaitEnd::Failed if !is_back && !rows.is_empty() && rows.values().all(|row| row.is_halted) => {
             Outcome::halted("deploy")

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::rollout::may_route;
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;
 use pinnace_engine::sites::{NamedSites, SiteCheck, SiteStanding};
 use serde_json::{Value, json};
 
 use crate::cli::change::progress_text;
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Text, Tone};
+use crate::out::{Document, Tone};
 
 pub(super) struct Verified {
     name: String,
@@ -52,14 +52,23 @@ pub(super) async fn run(
     session: &Session,
     group: &GroupKey,
     sites: Vec<NamedSites>,
-    services: Vec<ServiceId>,
+    services: &[&Service],
     deadline: Duration,
     is_quiet: bool,
 ) -> Vec<Verified> {
     let (docker, stuck) = (&session.cluster.docker, session.config.settings.stuck());
+    let is_relabelled = |service: &&&Service| {
+        service.previous_differs.iter().any(|part| part.names.iter().any(|name| may_route(&part.path, name)))
+    };
+    let relabelled = services.iter().filter(is_relabelled).filter_map(|service| service.updated).max();
     let check = async |sites: NamedSites| {
         let name = sites.name.clone();
-        let mut check = SiteCheck::new(sites, group.name.clone(), services.clone());
+        let mut check = SiteCheck::new(
+            sites,
+            group.name.clone(),
+            services.iter().map(|service| service.id.clone()).collect(),
+            relabelled,
+        );
         let mut told = String::new();
         let end = loop {
             let text = match check.look(docker, stuck, Some(deadline)).await {
@@ -75,7 +84,7 @@ pub(super) async fn run(
                 SiteStanding::Confirms(text) | SiteStanding::Waits(text) => format!("{name}: {text}"),
             };
             if !is_quiet && text != told {
-                tell(session, &text);
+                progress_text::tell(session, &text);
             }
             told = text;
             tokio::time::sleep(SiteCheck::PAUSE).await;
@@ -83,12 +92,4 @@ pub(super) async fn run(
         Verified { name, end }
     };
     join_all(sites.into_iter().map(check)).await
-}
-
-fn tell(session: &Session, text: &str) {
-    if progress_text::is_logged(session) {
-        progress_text::log(&session.out, session.cluster.docker.clock().now(), Text::from(text));
-    } else {
-        session.out.redraw(&(Text::from("  ") + Tone::Quiet.of(text)));
-    }
 }

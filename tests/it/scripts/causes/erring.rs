@@ -30,14 +30,14 @@ impl Incident {
     }
 
     /// Returns the cause that `why` names, and the command that it advises.
-    async fn advice(&self) -> [String; 2] {
+    pub(super) async fn advice(&self) -> [String; 2] {
         let view = self.swarm.at("node-1").run(&["why", DOCS, "--json"]).await.exit(0).json();
         let service = &view["services"][0];
         [&service["circumstances"]["error_cause"], &service["next"]["command"]]
             .map(|text| text.as_str().unwrap_or_default().to_owned())
     }
 
-    async fn follow_advice(&self) -> Said {
+    pub(super) async fn follow_advice(&self) -> Said {
         let [_, command] = self.advice().await;
         let words: Vec<&str> = command.split(' ').skip(1).take_while(|word| *word != "-H").collect();
         self.swarm.at("node-1").run(&words).await

@@ -3,6 +3,7 @@
 mod advice;
 mod circumstances;
 mod console;
+mod counted_logs;
 mod erring;
 mod hints;
 mod injection;

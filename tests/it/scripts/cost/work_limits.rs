@@ -1,5 +1,7 @@
 //! How much the console asks and draws: counted in calls and cells, so that a slow machine fails nothing.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use swarm_sim::{WorldSize, synthetic_world};
 
 use crate::scripts::keys::Desk;
@@ -30,20 +32,25 @@ async fn the_checked_list_takes_five_calls_and_one_for_each_2000_tasks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_sixty_logs() {
-    let swarm = healthy(100);
-    let operator = swarm.at("node-1");
+async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_a_fixed_number_of_logs() {
+    let logs = std::sync::Arc::new(AtomicUsize::new(0));
+    let counted = std::sync::Arc::clone(&logs);
+    let operator = healthy(100).filtered("node-1", move |call| {
+        counted.fetch_add(usize::from(call.path.ends_with("/logs")), Ordering::Relaxed);
+        None
+    });
     let mut desk = Desk::open(&operator, SIZE);
     desk.wait("the services", 10, |text| text.contains("stack-0")).await;
     desk.idle(180).await;
     assert!(desk.lines()[0].contains("read each minute"), "{}", desk.text());
     let before = operator.calls().len();
+    logs.store(0, Ordering::Relaxed);
     desk.idle(300).await;
     let calls = operator.calls();
-    // A log is read with its task, whose spec says what to mask.
-    let (for_logs, lists): (Vec<_>, Vec<_>) = calls[before..].iter().partition(|call| call.path.contains("/tasks/"));
-    assert!(lists.len() <= 10, "in five minutes: {lists:?}");
-    assert!((5 * 60..=6 * 60).contains(&for_logs.len()), "{} logs in five or six rounds", for_logs.len());
+    assert!(calls.len() - before <= 10, "in five minutes: {:?}", &calls[before..]);
+    // The last service of a round may have up to eight.
+    let logs = logs.load(Ordering::Relaxed);
+    assert!((5 * 120..=6 * 127).contains(&logs), "{logs} logs in five or six rounds");
     desk.press("down");
     assert!(desk.lines()[0].contains("live"), "{}", desk.text());
     desk.idle(11).await;

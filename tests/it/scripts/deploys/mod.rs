@@ -5,6 +5,7 @@ mod files;
 mod hotfixes;
 mod kills;
 mod last_deploy;
+mod logged_errors;
 mod migrations;
 mod order;
 mod ordinary;

@@ -227,3 +227,32 @@ async fn a_rollback_after_two_deploys_with_errors_reaches_what_worked() {
     let said = run(&operator, &words).await.exit(0);
     assert_eq!(tag(&swarm, "web").await, "1", "{said:#?}");
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn an_empty_page_is_no_proof_where_there_was_one_with_content() {
+    let (swarm, operator) = deployed(&answering("1", 200)).await;
+    let said = deploy(&operator, &site("2", &["SIM_EMPTY=1"]), &[&verify()]).await.exit(1);
+    says(&said, &["an empty page"]);
+    assert_eq!(tag(&swarm, "web").await, "1");
+
+    deploy(&operator, &site("2", &["SIM_EMPTY=1"]), &[]).await.exit(0);
+    deploy(&operator, &site("3", &["SIM_EMPTY=1"]), &[&verify()]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_site_is_asked_once_a_proxy_can_have_read_new_labels() {
+    let routed = |rule: &str| {
+        let mut file = answering("1", 200);
+        file["web"]["deploy"]["labels"] = json!({ "traefik.http.routers.web.rule": rule });
+        file
+    };
+    let (swarm, operator) = deployed(&routed("a")).await;
+    let said = deploy(&operator, &routed("b"), &[&verify()]).await.exit(0);
+    assert!((22..30).contains(&said.took.as_secs()), "{said:?}");
+
+    docker_deploy(&swarm, &routed("c")).await;
+    let said = run(&operator, &["wait", "shop", &verify()]).await.exit(0);
+    assert!((20..30).contains(&said.took.as_secs()), "{said:?}");
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::chain::Chain;
 use super::trouble::Trouble;
-use crate::diagnosis::running_logs::{BUDGET, RENEWED, log_query, running_log};
+use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
 use crate::history::rebuilt::unread_builds;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
@@ -33,7 +33,7 @@ pub fn watch_queries<'a>(
 ) -> BTreeSet<FactQuery> {
     let mut wants = open(world, facts, services, Some(now));
     if facts.recent_postmortems(now) >= 2 * BUDGET {
-        wants.retain(|want| !matches!(want, FactQuery::Postmortem { .. }));
+        wants.retain(|want| !matches!(want, FactQuery::Postmortem { .. } | FactQuery::Logs(_)));
     }
     wants
 }
@@ -72,7 +72,8 @@ fn open<'a>(
             now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
         });
         if is_old || trouble.postmortem().is_none() {
-            wants.insert(log_query(world, service, task, false));
+            let after = world.last_log_read(&service.id);
+            wants.insert(FactQuery::Postmortem { service: service.id.clone(), task: task.id.clone(), after });
         }
         wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
         let mut chain = Chain::default();

@@ -11,14 +11,14 @@ use super::NEIGHBOURS;
 use super::NextStep;
 use super::cause::Trouble;
 use super::concerns::{self, ConcernKind, describe_move};
-use super::erring::{Erring, describe_quiet};
+use super::erring::{Erring, describe_log, may_be_behind};
 use super::model::{Diagnosis, labelled};
 use super::next_step::step;
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::{LastWords, LoggedError, Topic};
+use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::{GroupKey, HealthState};
 use crate::swarm::{HealthCheck, Service, Task};
 use crate::text::clean;
@@ -39,7 +39,7 @@ pub struct Circumstances {
     pub error_evidence: Option<String>,
     /// Who is blamed for that error, and why.
     pub error_cause: Option<String>,
-    /// That its errors have stopped, or that it is silent since its deploy.
+    /// What else its log shows: its requests, errors that have stopped or do not count, and work that has stopped.
     pub quiet: Vec<String>,
     /// What the hosts in its error are.
     pub hosts: Vec<String>,
@@ -66,7 +66,7 @@ impl Circumstances {
         }
         let used: Vec<&Service> = named.iter().copied().chain(world.used_by(service)).take(NEIGHBOURS).collect();
         for one in std::iter::once(service).chain(used.iter().copied()) {
-            let lacks = concerns::of(world, one).into_iter().filter(|concern| concern.kind != ConcernKind::LogsErrors);
+            let lacks = concerns::of(world, one).into_iter().filter(|concern| !concern.kind.is_from_log());
             for text in left_data(world, one).into_iter().chain(lacks.map(|concern| concern.text)) {
                 let fact = format!("{} {text}", one.name);
                 if !own.contains(&fact) {
@@ -74,12 +74,12 @@ impl Circumstances {
                 }
             }
         }
-        let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(LoggedError::since));
+        let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
         Self {
             recurring_error: erring.as_ref().map(Erring::describe),
             error_evidence: erring.as_ref().and_then(Erring::evidence),
             error_cause: erring.as_ref().and_then(Erring::cause),
-            quiet: describe_quiet(world, service),
+            quiet: describe_log(world, service),
             hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
             places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
@@ -152,7 +152,7 @@ pub fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>
         let of_servers = world.used_by(service).take(NEIGHBOURS).flat_map(|server| concerns::of(world, server));
         all.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
     }
-    let lack = all.iter().find(|concern| concern.kind != ConcernKind::LogsErrors);
+    let lack = all.iter().find(|concern| !concern.kind.is_from_log());
     lack.map(|concern| concern.next.clone()).or(diagnosed).or_else(|| Some(all.first()?.next.clone()))
 }
 
@@ -187,6 +187,10 @@ pub fn queries<'a>(
                     .chain(world.clients_of(server).filter(|client| client.id != service.id).take(2));
                 let serving = witnesses.filter(|other| world.is_serving(&other.id));
                 wants.extend(serving.filter_map(|other| running_log(world, other, now)));
+            }
+            if world.recurring_error(&service.id).is_some_and(|error| error.requests.is_some()) {
+                let serving = may_be_behind(world, service).into_iter().filter(|other| world.is_serving(&other.id));
+                wants.extend(serving.take(BUDGET).filter_map(|other| running_log(world, other, now)));
             }
             let group = GroupKey::of(service);
             let jobs = world

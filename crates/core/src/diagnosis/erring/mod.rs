@@ -1,22 +1,27 @@
 //! A service that runs and keeps logging an error: who is blamed, and what to do.
 //!
-//! `timeline::ErrorOnset` compares its logs with those of the previous revision, `servers` looks at what it uses, and `rule` decides.
+//! `timeline::activity` compares its logs with those of the previous revision, `servers` and `jobs` look at its neighbours, and `rule` decides.
 
+mod facts;
+mod jobs;
 mod rule;
 mod servers;
+mod watch;
 mod words;
 
 use self::rule::{Blame, ServerState, Signs};
 use self::servers::{ServerSign, SuspectServer};
 use crate::history::{Deploy, last_deploy};
 use crate::swarm::Service;
-use crate::swarm::postmortem::{LoggedError, NewError, Topic};
-use crate::timeline::ErrorOnset;
+use crate::swarm::postmortem::Topic;
+use crate::timeline::activity::{ErrorOnset, LoggedError, NewError};
 use crate::timeline::limits::{RECENT, SLACK};
 use crate::world::World;
 
-pub use self::words::describe_quiet;
-pub(crate) use self::words::describe_recovery;
+pub use self::facts::describe_log;
+pub(crate) use self::facts::{describe_recovery, describe_stopped, stopped_work};
+pub(crate) use self::servers::may_be_behind;
+pub use self::watch::{LogStanding, LogWatch, Purpose};
 
 pub struct Erring<'a> {
     world: &'a World,
@@ -26,6 +31,7 @@ pub struct Erring<'a> {
     /// The deploy that the logs were compared across.
     deploy: Option<Deploy<'a>>,
     server: Option<SuspectServer<'a>>,
+    job: Option<&'a Service>,
 }
 
 impl<'a> Erring<'a> {
@@ -35,10 +41,12 @@ impl<'a> Erring<'a> {
         let deploy = compared_deploy(world, service, error);
         let onset = if deploy.is_some() { ErrorOnset::of(error) } else { ErrorOnset::Unknown };
         let server = servers::suspect(world, service, error);
+        let job = jobs::suspect(world, service, error);
 
         let mut changed = deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
         let may_be_elsewhere = match error.words.topic {
             Topic::Disk | Topic::Machine => true,
+            _ if servers::is_passed_on(world, service, error) => true,
             Topic::Timeout | Topic::Connection | Topic::Password => world.named_in(service, &error.words).is_empty(),
             _ => false,
         };
@@ -50,36 +58,48 @@ impl<'a> Erring<'a> {
                 Some(_) => ServerState::Suspect,
                 None => ServerState::Clear,
             },
+            began_with_job: job.is_some(),
             may_be_elsewhere,
         });
-        Some(Self { world, service, error, blame, deploy, server: server.filter(|_| blame == Blame::Server) })
+        let (server, job) = (server.filter(|_| blame == Blame::Server), job.filter(|_| blame == Blame::Job));
+        Some(Self { world, service, error, blame, deploy, server, job })
     }
 
     /// Returns whether its own last deploy is known not to be the cause.
     pub fn clears_deploy(&self) -> bool {
-        matches!(self.blame, Blame::Server | Blame::Later | Blame::Older)
+        matches!(self.blame, Blame::Server | Blame::Job | Blame::Later | Blame::Older)
     }
 
     /// Returns the server whose deploy is blamed.
     pub fn server_to_roll_back(&self) -> Option<&'a Service> {
-        self.server.as_ref().filter(|server| matches!(server.sign, ServerSign::Changed(_))).map(|server| server.service)
+        let SuspectServer { service, sign } = self.server.as_ref()?;
+        let is_blamed = match sign {
+            ServerSign::Changed(_) => true,
+            ServerSign::LogsErrors => Erring::of(self.world, service)?.blame == Blame::Release,
+            _ => false,
+        };
+        is_blamed.then_some(*service)
     }
 
-    /// Returns what the summary of a deploy says of it; `None` if the previous revision logged it too.
-    pub fn as_new_error(&self) -> Option<NewError> {
-        (ErrorOnset::of(self.error) != ErrorOnset::Older).then(|| NewError {
-            text: self.error.words.text.clone(),
-            count: self.error.count,
-            is_compared: self.error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
-            is_blamed: self.blame == Blame::Release,
-        })
+    /// Returns what the end of a deploy says of it.
+    fn as_new_error(&self, is_blamed: bool) -> NewError {
+        let error = self.error;
+        NewError {
+            text: error.words.text.clone(),
+            count: error.count,
+            is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
+            is_blamed,
+            requests: error.requests.map(|requests| requests.all),
+            job: self.job.map(|job| job.name.clone()),
+        }
     }
 }
 
-/// Returns the last deploy, if the task that was read is of its revision, and the log that stands for its start is of that time.
+/// Returns the last deploy, if the tasks that were read are of its revision, and the log that stands for its start is of that time.
 fn compared_deploy<'a>(world: &'a World, service: &'a Service, error: &LoggedError) -> Option<Deploy<'a>> {
-    let read = &world.running_log(&service.id)?.found.task;
-    let task = world.running_tasks(&service.id).find(|task| task.id == *read)?;
+    let read = &world.running_log(&service.id)?.tasks;
+    let task =
+        world.running_tasks(&service.id).filter(|task| read.contains_key(&task.id)).max_by_key(|task| task.created)?;
     // What a rollback by Docker has replaced is no way back.
     if !service.is_revision_of(task) || service.rollback().is_some() {
         return None;

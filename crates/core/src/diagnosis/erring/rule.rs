@@ -1,6 +1,6 @@
 //! Who is blamed for an error that a running service keeps logging.
 
-use crate::timeline::ErrorOnset;
+use crate::timeline::activity::ErrorOnset;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Blame {
@@ -8,12 +8,12 @@ pub(super) enum Blame {
     PossiblyRelease,
     /// A service that it uses.
     Server,
+    /// A job, with whose run the error began.
+    Job,
     /// The error began clearly after the deploy.
     Later,
     /// The previous revision logged it too.
     Older,
-    /// A few errors among many good requests prove nothing.
-    Rare,
     Unknown,
 }
 
@@ -33,20 +33,23 @@ pub(super) struct Signs {
     /// Set if the error names a variable that the deploy changed.
     pub names_own_change: bool,
     pub server: ServerState,
+    /// Set if it began with a job, in tasks that were there before.
+    pub began_with_job: bool,
     /// Set if it is about its node, or about a host whose state is not known.
     pub may_be_elsewhere: bool,
 }
 
 pub(super) fn decide(signs: Signs) -> Blame {
+    let is_by_job = signs.began_with_job && signs.server == ServerState::Clear && !signs.may_be_elsewhere;
     match signs.onset {
         _ if signs.server == ServerState::Down => Blame::Server,
+        _ if is_by_job && signs.onset != ErrorOnset::Older => Blame::Job,
         ErrorOnset::WithDeploy if signs.names_own_change => Blame::Release,
         _ if signs.server == ServerState::Suspect => Blame::Server,
         ErrorOnset::WithDeploy if !signs.may_be_elsewhere => Blame::Release,
         ErrorOnset::WithDeploy | ErrorOnset::PossiblyWithDeploy => Blame::PossiblyRelease,
         ErrorOnset::Later => Blame::Later,
         ErrorOnset::Older => Blame::Older,
-        ErrorOnset::Rare => Blame::Rare,
         ErrorOnset::Unknown => Blame::Unknown,
     }
 }
@@ -61,6 +64,7 @@ mod tests {
             onset: ErrorOnset::WithDeploy,
             names_own_change: false,
             server: ServerState::Clear,
+            began_with_job: false,
             may_be_elsewhere: false,
         };
         for (signs, expected) in [
@@ -73,7 +77,11 @@ mod tests {
             (Signs { onset: ErrorOnset::Later, names_own_change: true, ..new }, Blame::Later),
             (Signs { onset: ErrorOnset::Later, server: ServerState::Suspect, ..new }, Blame::Server),
             (Signs { onset: ErrorOnset::Older, ..new }, Blame::Older),
-            (Signs { onset: ErrorOnset::Rare, ..new }, Blame::Rare),
+            (Signs { began_with_job: true, names_own_change: true, ..new }, Blame::Job),
+            (Signs { began_with_job: true, server: ServerState::Suspect, ..new }, Blame::Server),
+            (Signs { began_with_job: true, onset: ErrorOnset::Later, ..new }, Blame::Job),
+            (Signs { began_with_job: true, onset: ErrorOnset::Older, ..new }, Blame::Older),
+            (Signs { began_with_job: true, may_be_elsewhere: true, ..new }, Blame::PossiblyRelease),
         ] {
             assert_eq!(decide(signs), expected, "{:?}", signs.onset);
         }

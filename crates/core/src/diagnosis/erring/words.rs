@@ -1,4 +1,4 @@
-//! The words for a service that logs errors, has stopped to, or is silent.
+//! The words for a service that logs errors.
 
 use super::servers::{ServerSign, SuspectServer};
 use super::{Blame, Erring};
@@ -6,27 +6,27 @@ use crate::diagnosis::NextStep;
 use crate::diagnosis::cause::replicas_before_stop;
 use crate::diagnosis::next_step::{advice, step};
 use crate::history::{Deploy, Past};
-use crate::swarm::postmortem::{PreviousLog, Stretch, Topic};
+use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, Service};
 use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::name_list::counted;
 use crate::time::span;
+use crate::timeline::activity::{PreviousLog, Stretch};
 use crate::timeline::limits::SETTLED;
-use crate::world::{UnknownHost, World};
+use crate::world::UnknownHost;
 
 impl Erring<'_> {
     /// Quotes the error, with its rate and for how long it has come.
     pub fn describe(&self) -> String {
         let error = self.error;
-        let is_known = error.past.is_some_and(|past| past.is_beginning);
-        let lasted = span(error.last.since(error.since()));
+        let lasted = span(error.last.since(error.oldest));
         format!(
             "{} ({}, for {}{lasted})",
             error.words.text,
             error.describe_rate(),
-            if is_known { "" } else { "at least " }
+            if error.is_beginning { "" } else { "at least " }
         )
     }
 
@@ -34,6 +34,7 @@ impl Erring<'_> {
     pub(crate) fn with_origin(&self, text: &str) -> String {
         clean(&match (&self.server, self.blame) {
             (Some(server), _) => format!("{text}, likely because of {}", server.service.name),
+            _ if let Some(job) = self.job => format!("{text}, since the job {} ran", job.name),
             (_, Blame::Release) => format!("{text}, since its deploy"),
             (_, Blame::PossiblyRelease) => format!("{text}, possibly since its deploy"),
             (_, Blame::Later) => format!("{text}, from well after its deploy"),
@@ -45,8 +46,9 @@ impl Erring<'_> {
     /// Says what share of the requests fails, and what the previous revision logged.
     pub fn evidence(&self) -> Option<String> {
         let now = self.error.requests;
+        let example = self.error.explained.as_ref().map(|(_, request)| format!(" ({request})")).unwrap_or_default();
         let mut parts = Vec::from_iter(
-            now.map(|now| format!("{} of {} requests to the affected paths fail.", now.failed, now.all)),
+            now.map(|now| format!("{} of {} requests to the affected paths fail{example}.", now.failed, now.all)),
         );
         if let Some(past) = self.error.past.filter(|_| self.deploy.is_some()) {
             parts.push(match past.before {
@@ -79,6 +81,14 @@ impl Erring<'_> {
             return Some(clean(&format!("likely: {} {what}.", service.name)));
         }
 
+        if let Some(job) = self.job {
+            let text = format!(
+                "likely: the job {}. The errors began when it ran, and a rollback does not undo a job.",
+                job.name
+            );
+            return Some(clean(&text));
+        }
+
         let deploy = self.deploy.as_ref()?;
         let own = format!("its own deploy{}", deploy.describe(", which changed its"));
         Some(clean(&match self.blame {
@@ -97,8 +107,7 @@ impl Erring<'_> {
                 format!("likely not its last deploy: that ran for {clean_start} or more without this error.")
             }
             Blame::Older => "not its last deploy: the previous revision logged this error too.".to_owned(),
-            Blame::Rare => "not known. So few errors do not speak against its last deploy.".to_owned(),
-            Blame::Server | Blame::Unknown => return None,
+            Blame::Server | Blame::Job | Blame::Unknown => return None,
         }))
     }
 
@@ -114,8 +123,18 @@ impl Erring<'_> {
                 ServerSign::Down => {
                     step(format!("see why {} does not run", service.name), Command::Why(service.name.clone()))
                 }
+                ServerSign::LogsErrors
+                    if let Some(Erring { blame: Blame::Release, deploy: Some(write), .. }) =
+                        Erring::of(self.world, service)
+                        && !Past::of(self.world, service).has_gone_back() =>
+                {
+                    roll_back(&format!("roll {} back", service.name), service, &write)
+                }
                 _ => step(format!("look at {}", service.name), Command::Why(service.name.clone())),
             },
+            _ if let Some(job) = self.job => {
+                step(format!("see what {} did", job.name), Command::Logs(job.name.clone()))
+            }
             (None, _) if self.blame == Blame::Release && Past::of(self.world, self.service).has_gone_back() => {
                 step("choose an earlier revision", Command::Revisions(name))
             }
@@ -137,27 +156,4 @@ impl Erring<'_> {
 fn roll_back(text: &str, service: &Service, deploy: &Deploy<'_>) -> NextStep {
     let flags = if deploy.edits.is_empty() { Vec::new() } else { vec![Flag::LastDeploy] };
     step(text, Command::Rollback(service.name.clone(), flags))
-}
-
-/// Says that the errors of a service have stopped, and that it has been silent since its deploy.
-pub fn describe_quiet(world: &World, service: &Service) -> Vec<String> {
-    describe_recovery(world, service).into_iter().chain(describe_silence(world, service)).collect()
-}
-
-/// Says for how long a service has not logged the error that it kept logging.
-pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
-    let stopped = world.stopped_error(&service.id)?;
-    let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
-    Some(format!("{lead}no error for {}; before, {}", span(stopped.quiet), stopped.error.describe_rate()))
-}
-
-/// Says that a service has logged nothing since its deploy, although it did before.
-fn describe_silence(world: &World, service: &Service) -> Option<String> {
-    let interval = world.running_log(&service.id)?.found.earlier_interval?;
-    let rate = if interval.as_secs() == 0 {
-        "several lines a second".to_owned()
-    } else {
-        format!("a line about every {}", span(interval))
-    };
-    Some(format!("it has logged nothing since it started; before the deploy, {rate}"))
 }

@@ -5,7 +5,7 @@ use super::line::{Line, Severity};
 /// The most lines of an excerpt.
 const LINES: usize = 5;
 /// An error after which a program wrote more records than this was survived.
-const SURVIVED: usize = 10;
+pub(super) const SURVIVED: usize = 10;
 /// The most records between two errors that belong together.
 const GAP: usize = 2;
 

@@ -23,6 +23,9 @@ impl Level {
             (Level::Error, "error err erro eror severe fail"),
             (Level::Fatal, "fatal fata ftl panic dpanic emerg emergency alert crit critical"),
         ];
+        if word.len() < 3 || !word.bytes().all(|byte| byte.is_ascii_alphabetic()) {
+            return None;
+        }
         let found = LEVELS.iter().find(|(_, names)| names.split(' ').any(|name| name.eq_ignore_ascii_case(word)));
         found.map(|(level, _)| *level)
     }
@@ -132,7 +135,9 @@ fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Lev
     if last_word.is_none_or(|word| word.ends_with(':') || matches!(word, "PHP" | "Parse")) {
         let first = rest.get(..12).filter(|first| first.eq_ignore_ascii_case("fatal error:"));
         let word = first.map(|first| &first[..5]).or(token.text.strip_suffix(':'));
-        if let Some(level) = word.and_then(Level::named) {
+        // zap has a bare word before the place in the source.
+        let has_source = rest.split(' ').nth(1).is_some_and(|next| next.contains(".go:"));
+        if let Some(level) = word.or(has_source.then_some(token.text)).and_then(Level::named) {
             return Some(level);
         }
     }
@@ -175,6 +180,7 @@ mod tests {
             ("[error    ] job failed", Some(Error)),
             ("[10:00:00 ERR] job failed", Some(Error)),
             ("10:00:00.1|Error|Shop.Worker|job failed", Some(Error)),
+            ("error main.go:9 job failed", Some(Error)),
             ("ERROR:root:job failed", Some(Error)),
             ("ERRO[0001] job failed", Some(Error)),
             ("E, [2027-01-02T10:00:00 #1] ERROR -- : job failed", Some(Error)),

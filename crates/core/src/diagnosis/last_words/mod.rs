@@ -1,7 +1,7 @@
-//! Reads the log of a task: the excerpt that says why it ended, or the error that it keeps writing. All that leaves here is masked.
+//! Reads the log of a task: the excerpt that says why it ended, or the counts of what it does. All that leaves here is masked.
 
 mod access;
-mod activity;
+mod counter;
 mod excerpt;
 mod fields;
 mod level;
@@ -9,19 +9,17 @@ mod line;
 mod record;
 mod topic;
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use line::{Line, Severity};
-use record::{Record, RecordReader};
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
-use crate::swarm::postmortem::{LastWords, LoggedError, OutputLine, Topic};
+use crate::swarm::postmortem::{LastWords, OutputLine, Topic};
 use crate::text::mask::Mask;
 use crate::text::sanitize::without_middle;
 
-pub use activity::Activity;
+pub use counter::LogCounter;
 pub use line::{is_error, json_message, timestamp_length};
 
 /// The most bytes that are kept of a line; its middle goes.
@@ -30,25 +28,20 @@ const LENGTH: usize = 400;
 const OUTPUT: usize = 16;
 /// The most lines in which the mask looks for secrets that others may repeat.
 const SEARCHED: usize = 200;
-/// The most kinds of errors that are kept of a running task.
-const KINDS: usize = 8;
 
 /// The end of the log of a task.
 pub struct LogTail<'a> {
     raw: Vec<&'a str>,
     /// One for each of `raw`.
     lines: Vec<Option<Line>>,
-    variables: &'a [String],
-    command: &'a [String],
-    mask: Mask,
+    quoter: Quoter<'a>,
 }
 
 impl<'a> LogTail<'a> {
     /// Reads the lines of a task with these variables (`NAME=value`) and this command.
     pub fn read(raw: Vec<&'a str>, variables: &'a [String], command: &'a [String]) -> Self {
-        let mut mask = Mask::new(variables, command);
-        raw.iter().rev().take(SEARCHED).for_each(|line| mask.learn(line));
-        Self { lines: line::read(&raw), raw, variables, command, mask }
+        let quoter = Quoter::new(raw.iter().rev().take(SEARCHED).copied(), variables, command);
+        Self { lines: line::read(&raw), raw, quoter }
     }
 
     /// Returns whether stack traces fill most of it, so that errors may be further up.
@@ -56,50 +49,16 @@ impl<'a> LogTail<'a> {
         self.lines.iter().flatten().count() < self.lines.len() / 4
     }
 
-    fn masked(&self, line: &str) -> String {
-        without_middle(self.mask.apply(line), LENGTH)
-    }
-
-    fn quoted(&self, line: &Line) -> String {
-        self.masked(&format!("{}{}", line.text, line.fields))
-    }
-
-    /// Returns its last lines. `entries` are those that it was read from.
+    /// Returns its last lines, or those from the last error on if its stack trace is longer. `entries` are those that it was read from.
     pub fn output(&self, entries: &[&LogEntry]) -> Vec<OutputLine> {
-        let last = entries[entries.len().saturating_sub(OUTPUT)..].iter().map(|entry| (entry.at, entry.text.as_str()));
-        last.map(|(at, text)| OutputLine { at, text: self.masked(text), is_error: is_error(text) }).collect()
-    }
-
-    /// `entries` are those that it was read from.
-    pub fn activity(&self, entries: &[&LogEntry], is_whole: bool) -> Activity {
-        Activity::new(&records(entries), is_whole)
-    }
-
-    /// Lists the errors in its own activity. As after a crash, the most severe line says most.
-    pub fn errors(&self, entries: &[&LogEntry], activity: &Activity) -> Vec<LoggedError> {
-        let records = records(entries);
-        let mut errors = activity.errors();
-        errors.sort_by_key(|(place, error)| Reverse((error.recurs(), !error.is_status, error.count, *place)));
-        errors.truncate(KINDS);
-        errors
-            .into_iter()
-            .map(|(place, error)| LoggedError { words: self.words_of(&records[place].1), ..error })
-            .collect()
-    }
-
-    /// A failed request is its method, path and status.
-    fn words_of(&self, record: &Record) -> LastWords {
-        match record {
-            Record::Request(request) => {
-                let text = self.masked(format!("{} {}", request.target, request.status).trim());
-                // A proxy says so when its server does not answer.
-                let is_passed_on = request.is_of_proxy || matches!(request.status, 502 | 504);
-                let topic = if is_passed_on { Topic::Connection } else { Topic::NoError };
-                LastWords { excerpt: vec![text.clone()], text, topic, ..LastWords::default() }
-            }
-            Record::Error(error) | Record::Warning(error) => self.words(&Vec::from_iter(&error.lines), error.main),
-            Record::Other(_) => LastWords::default(),
+        let mut first = entries.len().saturating_sub(OUTPUT);
+        if let Some(error) = self.lines.iter().rposition(|line| line.as_ref().is_some_and(Line::is_error))
+            && self.lines[error + 1..].iter().flatten().count() <= excerpt::SURVIVED
+        {
+            first = first.min(error);
         }
+        let shown = entries[first..].iter().take(OUTPUT).map(|entry| (entry.at, entry.text.as_str()));
+        shown.map(|(at, text)| OutputLine { at, text: self.quoter.masked(text), is_error: is_error(text) }).collect()
     }
 
     /// `None` if it is empty.
@@ -116,12 +75,36 @@ impl<'a> LogTail<'a> {
             }));
         }
         let excerpt = excerpt::choose(&lines)?;
-        let mut words = self.words(&excerpt.lines, excerpt.main);
+        let mut words = self.quoter.words(&excerpt.lines, excerpt.main);
         if let Some(context) = excerpt.context {
-            words.excerpt.insert(0, self.quoted(context));
+            words.excerpt.insert(0, self.quoter.quoted(context));
             words.main += 1;
         }
         Some(words)
+    }
+}
+
+/// Makes words of the lines of a task, without its secrets.
+struct Quoter<'a> {
+    variables: &'a [String],
+    command: &'a [String],
+    mask: Mask,
+}
+
+impl<'a> Quoter<'a> {
+    /// `lines` may show secrets by their place, which other lines repeat.
+    fn new<'b>(lines: impl Iterator<Item = &'b str>, variables: &'a [String], command: &'a [String]) -> Self {
+        let mut mask = Mask::new(variables, command);
+        lines.for_each(|line| mask.learn(line));
+        Self { variables, command, mask }
+    }
+
+    fn masked(&self, line: &str) -> String {
+        without_middle(self.mask.apply(line), LENGTH)
+    }
+
+    fn quoted(&self, line: &Line) -> String {
+        self.masked(&format!("{}{}", line.text, line.fields))
     }
 
     fn words(&self, lines: &[&Line], main: usize) -> LastWords {
@@ -161,24 +144,11 @@ impl<'a> LogTail<'a> {
     }
 }
 
-fn records(entries: &[&LogEntry]) -> Vec<(crate::time::Time, Record)> {
-    let (mut reader, mut records) = (RecordReader::default(), Vec::new());
-    for entry in entries {
-        reader.push(entry.at.unwrap_or_default(), entry.text.as_str(), |at, record| records.push((at, record)));
-    }
-    reader.finish(|at, record| records.push((at, record)));
-    records
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sample;
     use crate::swarm::logs::{LogOrigin, StyledText};
-    use crate::swarm::postmortem::PreviousLog;
-    use crate::swarm::{Task, TaskState};
     use crate::time::Time;
-    use crate::timeline::{ComparedTasks, ErrorOnset};
 
     fn entries(lines: &[&str]) -> Vec<LogEntry> {
         let entry = |(text, second): (&&str, i64)| LogEntry {
@@ -275,82 +245,20 @@ mod tests {
         assert!(long.len() < 2 * LENGTH && long.ends_with(": the cause"));
     }
 
-    fn read(lines: &[&str]) -> (Activity, Vec<LoggedError>) {
-        let (entries, tail) = (entries(lines), LogTail::read(lines.to_vec(), &[], &[]));
-        let activity = tail.activity(&Vec::from_iter(&entries), true);
-        let errors = tail.errors(&Vec::from_iter(&entries), &activity);
-        (activity, errors)
-    }
-
     #[test]
-    fn the_most_severe_error_that_recurs_comes_first() {
-        let flask = [
-            "ERROR in app: Exception on /pay [POST]",
-            "Traceback (most recent call last):",
-            "KeyError: 'tax'",
-            "POST /pay 500",
-        ];
-        for (cycle, times, expected) in [
-            (&["INFO job done", "ERROR order 17: no tax rate"][..], 3, Some("ERROR order 17: no tax rate")),
-            (&["INFO GET / 200", "ERROR order 17: no tax rate"], 3, None),
-            (&["ERROR order 17: no tax rate"], 2, None),
-            (&["10.0.1.4 - - \"GET /?a=b HTTP/1.1\" 502 157"], 9, Some("GET / 502")),
-            (&["\"GET / HTTP/1.1\" 200 502", "WARN slow query failed once"], 9, None),
-            (&flask[2..], 3, Some("KeyError: 'tax'")),
+    fn the_error_is_shown_however_many_frames_follow_it() {
+        for frame in [
+            "/gems/redis/client.rb:399:in `connect'",
+            "#7 /app/vendor/Connection.php(672): Connection->run()",
+            "    at a.B.run(B.java:1)",
+            "    (shop 0.1.0) lib/shop.ex:3: Shop.run/1",
+            "example.com/shop/pay.charge\n    /app/pay.go:9",
         ] {
-            let found = read(&cycle.repeat(times)).1.into_iter().find(LoggedError::recurs);
-            assert_eq!(
-                found.as_ref().map(|error| (&*error.words.text, error.count)),
-                expected.map(|text| (text, times))
-            );
-        }
-    }
-
-    #[test]
-    fn only_requests_to_the_same_path_end_its_errors() {
-        for (later, quiet) in [("GET /up 200", 0), ("GET /pay 200", 9)] {
-            let lines = [vec!["GET /pay 500"; 3], vec![later; 9]].concat();
-            assert_eq!(read(&lines).1[0].quiet.as_secs(), quiet, "{later}");
-        }
-    }
-
-    #[test]
-    fn ids_and_times_make_no_other_kind() {
-        let lines = [
-            "[Fri Jan 01 23:59] ERROR tid=gnq mail to a@b 7 bounced",
-            "[Sat Feb 02 00:01] ERROR tid=xkw mail to c@d 8 bounced",
-        ];
-        assert_eq!(read(&lines).1.iter().map(|error| error.count).collect::<Vec<_>>(), [2]);
-    }
-
-    #[test]
-    fn logs_of_two_revisions_say_when_an_error_began() {
-        use ErrorOnset::{Later, Older, PossiblyWithDeploy, WithDeploy};
-        let (job, error, good, bad, health) =
-            ("job 7 done", "ERROR no column", "GET /o/1 200", "GET /o/2 500", "GET /up 200");
-        let log = |parts: &[(&'static str, usize)]| {
-            parts.iter().flat_map(|(line, times)| vec![*line; *times]).collect::<Vec<_>>()
-        };
-        for (new, old, expected) in [
-            (log(&[("ready", 1), (error, 9)]), log(&[(job, 60)]), WithDeploy),
-            (log(&[("ready", 1), (error, 9)]), log(&[(job, 30), (error, 1), (job, 30)]), Older),
-            (log(&[("ready", 1), (error, 9)]), log(&[(job, 3)]), PossiblyWithDeploy),
-            (log(&[(job, 200), (error, 9)]), log(&[(job, 60)]), Later),
-            (log(&[(error, 4), (job, 200), (error, 9)]), log(&[(job, 60)]), Later),
-            (log(&[(health, 90), (bad, 9)]), log(&[(good, 60)]), WithDeploy),
-            (log(&[(good, 200), (bad, 9)]), log(&[(good, 60)]), Later),
-            (log(&[(bad, 9)]), log(&[(health, 60)]), PossiblyWithDeploy),
-            (log(&[(job, 20), (error, 9)]), log(&[(job, 60)]), PossiblyWithDeploy),
-            (log(&[("ready", 1), (error, 9)]), log(&[(error, 1), (job, 90)]), WithDeploy),
-        ] {
-            let task = sample::task("t", &sample::service("web", "r/web:1"), "a", TaskState::Running, 0);
-            let task = Task { created: Some(Time(0)), since: Some(Time(0)), ..task };
-            let (activity, mut errors) = read(&new);
-            let tasks = ComparedTasks { first: &task, before: Some(&task) };
-            assert_eq!(activity.past(&errors[0], &tasks, Some(&activity), None).before, PreviousLog::Unreadable);
-            let past = activity.past(&errors[0], &tasks, Some(&activity), Some(&read(&old).0));
-            errors[0].past = Some(past);
-            assert_eq!(ErrorOnset::of(&errors[0]), expected, "{new:?} after {old:?}");
+            let log = format!("ready\nERROR cache refused the connection\n{}", [frame; 300].join("\n"));
+            let lines: Vec<&str> = log.lines().collect();
+            let (entries, tail) = (entries(&lines), LogTail::read(lines.clone(), &[], &[]));
+            assert_eq!(tail.last_words().unwrap().text, lines[1], "{frame}");
+            assert_eq!(tail.output(&Vec::from_iter(&entries))[0].text, lines[1], "{frame}");
         }
     }
 }

@@ -23,15 +23,17 @@ static VISITORS_MISTAKE: LazyLock<Option<Regex>> = LazyLock::new(|| {
         // An unknown route, file or host.
         r"no route (?:found|matches)|no (?:static resource|mapping for|endpoint)|cannot (?:get|post) /|invalid http_host|disallowedhost",
         r"routingerror|norouteerror|noresourcefound|(?:route|http)\w*notfound|notfoundhttp|\bnotfound(?:exception|error)|recordnotfound|http404",
-        r#"open\(\) "[ -~]*" failed \(2:|directory index of|script (?:'[ -~]*' not found|unknown)|file does not exist: /"#,
+        r#"open\(\) "[ -~]*" failed \(2:|directory index of|cannot serve directory|script (?:'[ -~]*' not found|unknown)|file does not exist: /"#,
         // A request that is malformed or not allowed.
         r"badrequest|methodnotallowed|methodnotsupported|(?:unauthorized|forbidden|accessdenied)(?:http)?exception|csrf|authenticitytoken",
+        r"(?:unprocessableentity|notacceptable|unsupportedmediatype|toomanyrequests|conflict|gone)(?:http)?exception|http_exceptions\.bad",
         r"invalid http (?:request|method|version|header)|pars\w+ http request|http parse error|badhttpmessage|tls handshake error",
         r"client (?:sent|intended|denied)|access forbidden by rule|limiting (?:requests|connections)",
         // A wrong password.
-        r"password mismatch|badcredentials|(?:failed log-?in|log-?in (?:attempt )?failed)[ -~]*(?:password|credentials)",
+        r"password mismatch|\[auth\w*:error\]|badcredentials|(?:failed log-?in|log-?in (?:attempt )?(?:failed|refused))[ -~]*(?:password|credentials)",
         // A visitor who hangs up.
         r"clientabort|client (?:has )?(?:closed|disconnect|abort|went away|prematurely)|request aborted",
+        r"processing of request from[ -~]*(?:brokenpipe|connectionreset)error",
         // What PostgreSQL itself logs about a client. A client has other words before these, or other blanks.
         r"(?-i:^FATAL:  )(?:password auth|(?:role|database) [ -~]* does not exist|no pg_hba|unsupported frontend|connection to client)",
         r"(?-i:^ERROR:  )(?:duplicate key|canceling statement due to user|invalid input syntax)",
@@ -55,6 +57,25 @@ pub(super) struct ErrorLines {
     pub main: usize,
 }
 
+impl ErrorLines {
+    /// Returns the line that says most. Some loggers write the message below a line with its level and its origin.
+    pub fn telling_text(&self) -> String {
+        let below = self.lines.get(1).filter(|_| self.main == 0);
+        [Some(&self.lines[self.main]), below].into_iter().flatten().map(|line| line.text.as_str()).collect()
+    }
+}
+
+/// How clearly a record has an exception.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Exception {
+    #[default]
+    None,
+    /// A line names one among other words, or indented.
+    Named,
+    /// A line is one.
+    Stated,
+}
+
 /// A record to which more lines may belong.
 #[derive(Default)]
 struct OpenRecord {
@@ -66,10 +87,7 @@ struct OpenRecord {
     lines: Vec<Line>,
     /// Set if its first line has the words of an error.
     complains: bool,
-    /// Set if a line names an exception among other words, or indented.
-    names_exception: bool,
-    /// Set if a line is an exception.
-    has_exception: bool,
+    exception: Exception,
     frames: usize,
     ends_with_frame: bool,
 }
@@ -81,13 +99,15 @@ impl OpenRecord {
             level: message.level,
             text: message.text.to_string(),
             complains: message.complains(),
-            names_exception: message.names_exception(),
-            has_exception: message.is_exception,
+            exception: match message {
+                _ if message.is_exception => Exception::Stated,
+                _ if message.names_exception() || message.has_trace() => Exception::Named,
+                _ => Exception::None,
+            },
             frames: if message.has_trace() { 2 } else { 0 },
             ..Self::default()
         };
-        record.names_exception |= message.has_trace();
-        if record.level >= Some(Level::Error) || record.complains || record.names_exception || record.has_exception {
+        if record.level >= Some(Level::Error) || record.complains || record.exception > Exception::None {
             record.lines.push(message.line());
         }
         record
@@ -99,13 +119,16 @@ impl OpenRecord {
         }
         let is_cause = self.ends_with_frame || message.text.starts_with("Caused by");
         let is_announced = self.lines.len() == 1 && self.text.ends_with(':');
-        message.text.starts_with(' ') || is_announced || (message.is_exception && (!self.has_exception || is_cause))
+        message.text.starts_with(' ')
+            || is_announced
+            || (message.is_exception && (self.exception < Exception::Stated || is_cause))
     }
 
     fn add(&mut self, message: &Message<'_>) {
-        let is_indented = message.text.starts_with(' ');
-        self.has_exception |= message.is_exception && !is_indented;
-        self.names_exception |= message.is_exception;
+        if message.is_exception {
+            let found = if message.text.starts_with(' ') { Exception::Named } else { Exception::Stated };
+            self.exception = self.exception.max(found);
+        }
         self.ends_with_frame = false;
         if message.is_exception || self.lines.len() == 1 {
             self.lines.truncate(LINES - 1);
@@ -114,23 +137,25 @@ impl OpenRecord {
     }
 
     fn is_error(&self) -> bool {
-        let has_trace = self.frames > 0 && self.names_exception;
+        let has_exception = self.exception == Exception::Stated;
+        let has_trace = self.frames > 0 && self.exception > Exception::None;
         match self.level {
             Some(Level::Error | Level::Fatal) => true,
             // What follows a line that does not complain is not its own.
-            Some(Level::Debug) => self.has_exception && !self.complains,
-            Some(Level::Low) => self.has_exception || has_trace,
-            None => {
-                self.has_exception || has_trace || (self.frames > 1 && self.complains && !self.text.contains("Warning"))
-            }
+            Some(Level::Debug) => has_exception && !self.complains,
+            Some(Level::Low) => has_exception || has_trace,
+            None => has_exception || has_trace || (self.frames > 1 && self.complains && !self.text.contains("Warning")),
         }
     }
 
     fn close(self) -> Option<(Time, Record)> {
-        let is_mistake = |line: &Line| VISITORS_MISTAKE.as_ref().is_some_and(|pattern| pattern.is_match(&line.text));
+        let is_mistake = |lines: &[Line]| {
+            let text = lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
+            VISITORS_MISTAKE.as_ref().is_some_and(|pattern| pattern.is_match(&text))
+        };
         let is_error = self.is_error();
-        let is_warning = self.names_exception && self.level != Some(Level::Debug);
-        if self.lines.is_empty() || !(is_error || is_warning) || self.lines.iter().any(is_mistake) {
+        let is_warning = self.exception > Exception::None && self.level != Some(Level::Debug);
+        if self.lines.is_empty() || !(is_error || is_warning) || is_mistake(&self.lines) {
             return (!self.text.is_empty()).then_some((self.at, Record::Other(self.text)));
         }
 
@@ -277,6 +302,9 @@ mod tests {
                 false,
             ),
             ("F, [2027-01-02T03:00:00 #1] FATAL -- : [a1]\n[a1] NoMethodError (undefined method):", true),
+            ("Exception occurred during processing of request from ('a', 5)\nBrokenPipeError: Broken pipe", false),
+            ("BrokenPipeError: Broken pipe", true),
+            ("[auth_basic:error] [pid 7] AH01618: user x not found: /admin", false),
             ("ERROR connect: no route to host", true),
             ("java.lang.ClassNotFoundException: Shop", true),
             ("FileNotFoundError: no such file", true),

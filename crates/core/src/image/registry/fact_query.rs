@@ -6,6 +6,7 @@ use crate::reference::tag::constancy;
 use crate::swarm::secret_reference::SecretKind;
 use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
+use crate::timeline::activity::LogQuery;
 
 /// A query that must be answered before a plan or a check is complete.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,13 +59,9 @@ pub enum FactQuery {
         task: String,
         /// When the one before was read, which makes a renewal another query.
         after: Option<Time>,
-        /// Set if it is the turn of a service of which no trouble is known. These have a budget of their own.
-        is_routine: bool,
-        /// The errors of a running task whose past is known.
-        compared: Vec<crate::swarm::postmortem::ErrorKind>,
-        /// Set if a silence of the task may be news.
-        is_new_revision: bool,
     },
+    /// What the running tasks of a service have logged.
+    Logs(Box<LogQuery>),
     /// The id and the digests of the image that a task runs on the connected node, by the task's id.
     Build(String),
     /// The image that the engine itself has under a name.
@@ -80,6 +77,12 @@ pub enum FactQuery {
         /// can be removed.
         since: Option<Time>,
     },
+}
+
+impl From<LogQuery> for FactQuery {
+    fn from(query: LogQuery) -> Self {
+        Self::Logs(Box::new(query))
+    }
 }
 
 impl FactQuery {
@@ -129,6 +132,7 @@ impl FactQuery {
             Self::Build(_) | Self::Local(_) | Self::Public(_) | Self::Secret { .. } => Expiry::AtNextPlan,
             Self::Comparison(_) | Self::Checkup(_) => Expiry::AfterPause,
             Self::Postmortem { .. }
+            | Self::Logs(_)
             | Self::Usage(_)
             | Self::Tasks(_)
             | Self::Record(_)

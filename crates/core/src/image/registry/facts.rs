@@ -27,7 +27,8 @@ const PAUSE: Duration = Duration::from_secs(10);
 struct AskedLog {
     at: Time,
     after: Option<Time>,
-    is_routine: bool,
+    /// The number of logs, if it was the turn of the service; else 0.
+    routine_logs: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +58,7 @@ pub struct Facts {
 
     /// Logs and usage are read in turns, and each turn is another query. Only the last one is kept.
     postmortems: BTreeMap<ServiceId, AskedLog>,
+    first_turn: Option<Time>,
     usage_round: Option<u64>,
 
     /// The time at which a registry that does not answer now had an image, by reference.
@@ -217,11 +219,14 @@ impl Facts {
     /// Returns whether the query has to be sent.
     fn mark_sent(&mut self, query: &FactQuery, now: Time) -> bool {
         match *query {
-            FactQuery::Postmortem { ref service, after, is_routine, .. } => {
-                if self.postmortems.get(service).is_some_and(|asked| asked.after == after) {
-                    return false;
-                }
-                self.postmortems.insert(service.clone(), AskedLog { at: now, after, is_routine });
+            FactQuery::Postmortem { ref service, after, .. } => {
+                return self.mark_log_sent(service, AskedLog { at: now, after, routine_logs: 0 });
+            }
+            FactQuery::Logs(ref query) => {
+                let routine_logs = if query.is_routine { query.tasks.len() } else { 0 };
+                let asked = AskedLog { at: now, after: query.after, routine_logs };
+                self.first_turn = self.first_turn.or(query.is_routine.then_some(now));
+                return self.mark_log_sent(&query.service, asked);
             }
             FactQuery::Usage(ref usage) => return self.usage_round.replace(usage.round) != Some(usage.round),
             _ => match self.entries.get_mut(query) {
@@ -233,6 +238,20 @@ impl Facts {
             },
         }
         true
+    }
+
+    /// The logs of a service are asked for once at a time.
+    fn mark_log_sent(&mut self, service: &ServiceId, asked: AskedLog) -> bool {
+        if self.awaits_log(service, asked.after) {
+            return false;
+        }
+        self.postmortems.insert(service.clone(), asked);
+        true
+    }
+
+    /// Returns whether the logs of a service were asked for since they were last read, at that time.
+    pub(crate) fn awaits_log(&self, service: &ServiceId, last_read: Option<Time>) -> bool {
+        self.postmortems.get(service).is_some_and(|asked| asked.after == last_read)
     }
 
     /// Stores an answer.
@@ -450,12 +469,17 @@ impl Facts {
 
     /// Counts the logs that were asked for out of turn in the last seconds.
     pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
-        self.postmortems.values().filter(|asked| !asked.is_routine && now.since(asked.at) < PAUSE).count()
+        self.postmortems.values().filter(|asked| asked.routine_logs == 0 && now.since(asked.at) < PAUSE).count()
     }
 
-    /// Counts the logs that were asked for in their turn after a time.
-    pub(crate) fn routine_logs_after(&self, time: Time) -> usize {
-        self.postmortems.values().filter(|asked| asked.is_routine && asked.at > time).count()
+    /// Iterates over the services whose turn came after a time, as the numbers of their logs.
+    pub(crate) fn turns_after(&self, time: Time) -> impl Iterator<Item = usize> {
+        let turns = self.postmortems.values().filter(move |asked| asked.routine_logs > 0 && asked.at > time);
+        turns.map(|asked| asked.routine_logs)
+    }
+
+    pub(crate) fn had_turns_by(&self, time: Time) -> bool {
+        self.first_turn.is_some_and(|first| first <= time)
     }
 
     pub(crate) fn log_asked(&self, service: &ServiceId) -> Option<Time> {

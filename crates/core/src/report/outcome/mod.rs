@@ -5,7 +5,7 @@ mod running;
 
 use std::collections::BTreeSet;
 
-use crate::change::{ChangeState, Progress, StepProgress};
+use crate::change::{ChangeState, Progress};
 use crate::plan::{NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
 use crate::swarm::Naming;
 use crate::text::command::Command;
@@ -104,8 +104,11 @@ impl EndedChange<'_> {
             Verdict::NeedsAttention if let Some(job) = self.repeated_job().map(|at| &self.plan.steps[at]) => {
                 return Outcome::repeats(noun, &job.name, &job.named(naming));
             }
-            Verdict::NeedsAttention if let Some(at) = self.erring() => {
-                Outcome::erring(noun, &self.plan.steps[at].named(naming)).headline
+            Verdict::NeedsAttention if let Some((service, _)) = self.progress.erring_service() => {
+                Outcome::erring(noun, &self.named(service, naming)).headline
+            }
+            Verdict::NeedsAttention if let Some(service) = self.progress.unrepaired_service() => {
+                format!("the {noun} is applied, but {} still logs errors", self.named(service, naming))
             }
             Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Done => Outcome::done().headline,
@@ -126,7 +129,8 @@ impl EndedChange<'_> {
             None if self.progress.held().is_some() && self.progress.lost.is_none() => Verdict::Held,
             None => Verdict::Unfinished,
             Some(ChangeState::Done) if self.repeated_job().is_some() => Verdict::NeedsAttention,
-            Some(ChangeState::Done) if self.erring().is_some() => Verdict::NeedsAttention,
+            Some(ChangeState::Done) if self.progress.erring_service().is_some() => Verdict::NeedsAttention,
+            Some(ChangeState::Done) if self.progress.unrepaired_service().is_some() => Verdict::NeedsAttention,
             Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
             Some(ChangeState::Done) => Verdict::Done,
             Some(_) if self.only_sites_fail_as_before() => Verdict::NeedsAttention,
@@ -136,9 +140,10 @@ impl EndedChange<'_> {
         }
     }
 
-    /// Returns the step whose release is blamed for the errors of its new tasks.
-    fn erring(&self) -> Option<usize> {
-        self.progress.steps.iter().position(StepProgress::has_erring_release)
+    /// Returns the name by which a service is shown. It has no step if only a job of the change has touched it.
+    pub fn named(&self, service: &str, naming: Naming) -> String {
+        let step = self.plan.steps.iter().find(|step| step.name == service);
+        step.map_or_else(|| clean(service), |step| step.named(naming))
     }
 
     fn repeated_job(&self) -> Option<usize> {

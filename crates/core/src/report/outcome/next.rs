@@ -18,7 +18,16 @@ impl EndedChange<'_> {
                     "if the old version cannot start after a migration, deploy a fixed new one".into(),
                 ]
             }
+            Verdict::NeedsAttention if let Some(next) = self.after_errors() => vec![next],
             Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => self.after_end(verdict),
+        }
+    }
+
+    /// Returns what to do about logged errors, unless undoing the change ends them.
+    fn after_errors(&self) -> Option<Hint> {
+        match self.progress.erring_service() {
+            Some((service, check)) => check.instead_of_undo(service),
+            None => Some(Command::Why(self.progress.unrepaired_service()?.to_owned()) + " has more details"),
         }
     }
 

@@ -175,7 +175,7 @@ impl SpecEditor for ImageStep {
             |part: usize| run.state_of(part) == StepState::Untouched && run.record.plan.steps[part].rolls_out();
         watch.gives_way = direction == Direction::Forward && memory.service.excused.awaited.is_some_and(is_to_come);
         let look = memory.service.take_in(watch, &seen, aim);
-        let repair = look.timeline().repair_watch();
+        let repair = look.timeline().repair_watch_of_change(run.progress.disturbing_since(&run.record.plan, at));
         if repair > memory.repair
             && direction == Direction::Forward
             && step.needs_settling()

@@ -123,7 +123,10 @@ impl Observer for UneditedService {
         let verdict = match excused {
             Some(crash) => assess_recovery(&look, &crash, watch.settle),
             None if is_started => assess_image(&look),
-            None => assess_unchanged(&look, step, run.options.settle, run.options.stuck),
+            None => {
+                let began = run.progress.disturbing_since(&run.record.plan, watch.turn.at);
+                assess_unchanged(&look, step, began, run.options.settle, run.options.stuck)
+            }
         };
         let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = self.gates.after(run, watch, &mut sight).await;

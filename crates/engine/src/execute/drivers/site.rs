@@ -1,13 +1,14 @@
 //! The driver of the step that asks a site. It writes nothing.
 
 use async_trait::async_trait;
-use pinnace_core::change::{ChangeEventKind, Wait};
-use pinnace_core::plan::{GateWait, StepState};
-use pinnace_core::rollout::Convergence;
+use pinnace_core::change::{ChangeEventKind, StepPhase, Wait};
+use pinnace_core::plan::{GateWait, Step, StepState};
+use pinnace_core::rollout::{Convergence, may_route};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::time::Time;
 
 use super::{Begun, Driver};
-use crate::deploy_errors::Confirmation;
+use crate::execute::log_checks::Confirmation;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 use crate::sites::{SiteCheck, SiteStanding};
@@ -25,9 +26,25 @@ impl Driver for SiteDriver {
         let plan = &run.record.plan;
         let servers = plan.active().filter(|(_, step)| step.rolls_out() && !step.is_job());
         let services = servers.filter_map(|(_, step)| Some(step.service()?.id.clone())).collect();
-        let check = SiteCheck::new(sites, plan.group.name.clone(), services);
+        let check = SiteCheck::new(sites, plan.group.name.clone(), services, relabelled(run, turn.step));
         Ok(Some(Posted { watch: Watch::begin(run, turn), observer: Box::new(check) }))
     }
+}
+
+/// Returns when the change last wrote labels that may change the route to a site. A new service may take over that of one which works.
+fn relabelled(run: &ChangeRun, site: &Step) -> Option<Time> {
+    let changes_route = |step: &Step| {
+        let mut changes = step.rewrite().into_iter().flat_map(|rewrite| &rewrite.changes);
+        changes.any(|change| may_route(&change.key.path, &change.key.name))
+            || (step.creates_service() && !site.expects.was_failing)
+    };
+    let steps =
+        run.record.plan.active().filter(|(at, step)| changes_route(step) && run.state_of(*at) == StepState::Done);
+    // The phase after the update begins once the write is made. After a takeover, none is known.
+    let written = |at: usize| {
+        run.progress.steps[at].phases.iter().find(|(phase, _)| *phase > StepPhase::Update).map(|(_, at)| *at)
+    };
+    steps.filter_map(|(at, _)| written(at).or(run.progress.steps[at].ended).or(run.progress.begun)).max()
 }
 
 fn leave_unverified(run: &mut ChangeRun, turn: Turn<'_>, why: String) {
@@ -64,7 +81,7 @@ impl Observer for SiteCheck {
             SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
         };
         // The rollback is about to stop the tasks that may say why.
-        Box::pin(run.look_for_new_errors(Confirmation::Skipped)).await;
+        Box::pin(run.check_logs(Confirmation::Skipped)).await;
         Some(end)
     }
 

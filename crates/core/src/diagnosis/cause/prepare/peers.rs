@@ -52,7 +52,7 @@ fn client(world: &World, client: &Service, used: &UsedService<'_>) -> Option<Cli
         return Some(match world.recurring_error(&client.id) {
             Some(error) if error.words.topic.is_about_peer() => Client::Complains,
             Some(_) => Client::LogsErrors,
-            None if world.knows_running_log(&client.id) => Client::Works,
+            None if world.knows_running_log(client) => Client::Works,
             None => Client::Unread,
         });
     }

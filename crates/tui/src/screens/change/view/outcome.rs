@@ -55,14 +55,27 @@ impl<'a> ChangeView<'a> {
     /// Adds the outcome, what became of the services since, and what to press next. The stored `summary` stands in for a plan that
     /// is not read.
     pub(super) fn ended(&self, state: ChangeState, summary: &str, lines: &mut Vec<Line<'static>>) {
-        let (sign, role) = symbols::change(state);
-        let role = if role == StyleRole::Ok { StyleRole::Title } else { role };
         let progress = &self.seen.progress;
         let ended =
             self.seen.plan.map(|plan| EndedChange { plan, progress, state: Some(state), edited: &self.seen.edited });
         let outcome = ended.map(|ended| ended.outcome(Naming::Full));
         let headline = outcome.as_ref().map_or(summary, |outcome| &outcome.headline);
+        let (sign, role) = match symbols::change(state) {
+            _ if outcome.as_ref().is_some_and(|outcome| outcome.verdict == Verdict::NeedsAttention) => {
+                ("!", StyleRole::Warning)
+            }
+            (sign, StyleRole::Ok) => (sign, StyleRole::Title),
+            other => other,
+        };
         self.say(role, &format!("{sign} {}", instruction(&clean(headline))), lines);
+        for (service, check) in &progress.log_checks {
+            for news in check.good_news() {
+                self.say(StyleRole::Text, &clean(&format!("{service}: {news}")), lines);
+            }
+            for news in check.bad_news() {
+                self.say(StyleRole::Warning, &clean(&format!("{service}: {news}")), lines);
+            }
+        }
         if state != ChangeState::Done
             && let Some(plan) = self.seen.plan
             && let Some(running) =

@@ -71,6 +71,9 @@ impl ChangeView<'_> {
     /// Describes a change that does not move.
     fn state(&self) -> StyledText {
         match (&self.seen.progress.ended, self.seen.stage) {
+            (Some(_), _) if self.seen.progress.unrepaired_service().is_some() => {
+                styled(StyleRole::Warning, "errors go on")
+            }
             (Some((state, _)), _) => styled(symbols::change(*state).1, state.label()),
             (None, Some(ChangeStage::Refused { .. })) => styled(StyleRole::Failing, "not started"),
             (None, _) if self.seen.is_left_open() => styled(StyleRole::Waiting, "unfinished"),

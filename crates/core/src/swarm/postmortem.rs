@@ -1,13 +1,8 @@
 //! What a task left behind, or has written so far. It is kept in memory only.
 
-mod logged_error;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::time::Duration;
 
-pub use self::logged_error::{ErrorKind, ErrorPast, LoggedError};
-pub(crate) use self::logged_error::{PreviousLog, RECURRING, Requests, Stretch};
 use super::host_names::{HostName, HostNames, host_words};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
@@ -22,25 +17,9 @@ pub struct Postmortem {
     pub last_words: Result<Option<LastWords>, String>,
     /// The end of its log, masked like the last words.
     pub output: Vec<OutputLine>,
-    pub is_running: bool,
-    /// Only of a task that runs; the one that says most comes first.
-    pub errors: Vec<LoggedError>,
-    /// Set if it has logged nothing since its start, and the task before the deploy wrote a line at this interval.
-    pub earlier_interval: Option<Duration>,
-    /// What the logs say of the revisions that its own has replaced, the newest first.
-    pub earlier_runs: Vec<EarlierRun>,
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
-}
-
-/// The last task of a revision, by its id.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum EarlierRun {
-    /// It did the work at which the next revision failed.
-    Worked(String),
-    /// It logged errors from its deploy on, and was replaced soon.
-    Erred { task: String, had_new_image: bool },
 }
 
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
@@ -57,25 +36,6 @@ pub struct StaleVolume {
     pub name: String,
     /// Set if the volume itself was read.
     pub is_certain: bool,
-}
-
-/// An error that the new tasks of a service keep writing, masked.
-#[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
-#[debug("..")]
-pub struct NewError {
-    pub text: String,
-    pub count: usize,
-    /// Set if the logs of old tasks were read, and lack it.
-    pub is_compared: bool,
-    /// Set if the release is blamed for it.
-    pub is_blamed: bool,
-}
-
-impl NewError {
-    pub fn describe(&self) -> String {
-        let compared = if self.is_compared { ", and the old ones did not" } else { "" };
-        format!("its new tasks logged this error {} times{compared}: {}", self.count, self.text)
-    }
 }
 
 /// The excerpt of a log, masked, and what it is about.
@@ -99,6 +59,11 @@ pub struct LastWords {
 }
 
 impl LastWords {
+    /// For a text that names no host and no variable.
+    pub(crate) fn of(text: &str, topic: Topic) -> Self {
+        Self { text: text.to_owned(), excerpt: vec![text.to_owned()], topic, ..Self::default() }
+    }
+
     /// Returns the numeric addresses that it could not use.
     pub fn ips(&self) -> BTreeSet<Ipv4Addr> {
         if !self.topic.is_about_peer() {

@@ -1,0 +1,97 @@
+//! What the log of a running service shows besides an error that marks it.
+
+use crate::diagnosis::running_logs::TASKS;
+use crate::swarm::{Database, Service};
+use crate::text::clean;
+use crate::text::name_list::counted;
+use crate::time::span;
+use crate::timeline::Workload;
+use crate::timeline::activity::{LoggedError, Requests, SPAN, StoppedWork, Unread, Weight};
+use crate::timeline::limits::SLACK;
+use crate::world::World;
+
+/// Lists those facts. Each continues the word "log".
+pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
+    let Some(log) = world.running_log(&service.id) else { return Vec::from_iter(describe_unread(world, service)) };
+    let lesser = log.errors.first().filter(|error| error.goes_on()).and_then(describe_lesser);
+    let stopped = stopped_work(world, service).map(|stopped| format!("it {}", describe_stopped(stopped)));
+    let facts = [stopped, describe_recovery(world, service), lesser, describe_requests(world, service)];
+    facts.into_iter().chain([describe_unread(world, service)]).flatten().collect()
+}
+
+pub(super) fn describe_unread(world: &World, service: &Service) -> Option<String> {
+    world.running_tasks(&service.id).next()?;
+    let why = world.why_unread(service).filter(|why| *why != Unread::NotYet)?;
+    Some(clean(&format!("not checked for errors: {why}")))
+}
+
+/// Says for how long a service has not logged the error that it kept logging, nor any other.
+pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
+    let stopped = world.stopped_error(service).filter(|stopped| stopped.quiet > SLACK)?;
+    let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
+    Some(format!("{lead}no error for {}; before, {}", span(stopped.quiet), stopped.error.describe_rate()))
+}
+
+/// Quotes an error that does not mark its service, and says why not.
+pub(super) fn describe_lesser(error: &LoggedError) -> Option<String> {
+    let what = match error.weight {
+        Weight::Firm | Weight::Undecided => return None,
+        Weight::Background => "an old error, in a small and steady share",
+        Weight::Seldom => "a rare error",
+        Weight::AmongRequests => "an error that fails no request",
+        Weight::Warning => "a warning",
+    };
+    Some(clean(&format!("{what}: {} ({})", error.words.text, error.describe_rate())))
+}
+
+fn describe_requests(world: &World, service: &Service) -> Option<String> {
+    let log = world.running_log(&service.id)?;
+    // The figures of failed requests say more.
+    if world.recurring_error(&service.id).is_some_and(|error| error.requests.is_some()) {
+        return None;
+    }
+    let (requests, read) = log.visits;
+    let running = world.running_tasks(&service.id).count();
+    let sample = if running > TASKS { format!(" by {} of {running} tasks", log.tasks.len()) } else { String::new() };
+    let time = if read + SLACK < SPAN && log.has_gaps {
+        format!("in {} of the last {}", span(read), span(SPAN))
+    } else {
+        format!("in the last {}", span(read))
+    };
+    (requests.all > 0)
+        .then(|| format!("{} answered{sample} {time}, {}", counted(requests.all, "request"), failed(requests)))
+}
+
+pub(super) fn failed(requests: Requests) -> String {
+    if requests.failed == 0 { "none with a 5xx".to_owned() } else { format!("{} with a 5xx", requests.failed) }
+}
+
+/// A job has pauses, and a database logs only what is unusual.
+pub(crate) fn stopped_work<'a>(world: &'a World, service: &Service) -> Option<&'a StoppedWork> {
+    let stopped = world.running_log(&service.id)?.stopped_work.as_ref()?;
+    let is_server = world.health(&service.id)?.workload == Workload::Server;
+    (is_server && Database::server(service).is_none()).then_some(stopped)
+}
+
+/// It continues the name of the service.
+pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
+    clean(&match stopped {
+        StoppedWork::Refused { request, count, served, is_since_deploy } => {
+            let before = if *is_since_deploy { "before its deploy" } else { "before" };
+            format!(
+                "refuses requests that it used to serve: {request}, {count} times in a row; {before}, {served} were served"
+            )
+        }
+        StoppedWork::Silent { silence, interval, is_since_deploy } => {
+            let rate = match interval.as_secs() {
+                0 => "several lines a second".to_owned(),
+                _ => format!("a line about every {}", span(*interval)),
+            };
+            if *is_since_deploy {
+                format!("has logged nothing since it started; before the deploy, {rate}")
+            } else {
+                format!("has logged nothing for {}; before, {rate}", span(*silence))
+            }
+        }
+    })
+}

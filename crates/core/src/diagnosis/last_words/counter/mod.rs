@@ -1,0 +1,142 @@
+//! Counts the lines of a running task as they arrive, so that a busy log needs no more memory than a quiet one.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::hash::{DefaultHasher, Hasher as _};
+
+use super::access::Request;
+use super::level::is_date_word;
+use super::record::{Record, RecordReader};
+use super::{Quoter, SEARCHED};
+use crate::swarm::logs::LogOrigin;
+use crate::swarm::postmortem::{LastWords, Topic};
+use crate::time::Time;
+use crate::timeline::activity::{Activity, Answer, Event, LineKind, Route};
+
+/// The most words that decide the kind of a line.
+const WORDS: usize = 16;
+/// The most errors, and the most failed or refused requests, that are quoted.
+const QUOTED: usize = 24;
+/// The most kinds whose newest record is held while a log is read.
+const HELD: usize = 2000;
+/// The most bytes of a line in which the mask looks for secrets.
+const SEARCHED_BYTES: usize = 8000;
+
+#[derive(Default)]
+pub struct LogCounter {
+    /// Of standard output and of standard error, whose lines may arrive mixed.
+    streams: [RecordReader; 2],
+    tally: Tally,
+    last_lines: VecDeque<String>,
+}
+
+#[derive(Default)]
+struct Tally {
+    activity: Activity,
+    /// The newest record of each event that may be quoted.
+    newest: BTreeMap<Event, Record>,
+}
+
+fn hash<'a>(words: impl Iterator<Item = &'a str>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for word in words {
+        hasher.write(word.as_bytes());
+        hasher.write_u8(b' ');
+    }
+    hasher.finish()
+}
+
+/// Ids, numbers, times, paths and the values of fields differ between the lines of one kind.
+fn kind_of(text: &str) -> LineKind {
+    let varies = |word: &str| {
+        word.contains(|c: char| c.is_ascii_digit() || matches!(c, '=' | '@' | '/'))
+            || is_date_word(word.trim_matches(['[', ',']))
+    };
+    LineKind(hash(text.split_whitespace().filter(|word| !varies(word)).take(WORDS)))
+}
+
+fn answer_to(request: &Request) -> Answer {
+    match request.status {
+        _ if request.has_failed() => Answer::Failed,
+        400.. => Answer::Refused,
+        _ => Answer::Served,
+    }
+}
+
+impl Tally {
+    fn take(&mut self, at: Time, record: Record) {
+        let event = match &record {
+            Record::Request(request) => {
+                self.activity.is_of_proxy |= request.is_of_proxy;
+                Event::Request(Route { hash: hash(request.route()), is_probe: request.is_probe() }, answer_to(request))
+            }
+            Record::Error(error) => Event::Error(kind_of(&error.telling_text())),
+            Record::Warning(error) => Event::Warning(kind_of(&error.telling_text())),
+            Record::Other(text) => Event::Other(kind_of(text)),
+        };
+        self.activity.count(event, at);
+        let is_plain = matches!(event, Event::Other(_) | Event::Request(_, Answer::Served));
+        let has_room = self.newest.len() < HELD || !matches!(event, Event::Request(_, Answer::Refused));
+        if !is_plain && (self.newest.contains_key(&event) || (has_room && self.newest.len() < 2 * HELD)) {
+            self.newest.insert(event, record);
+        }
+    }
+}
+
+impl LogCounter {
+    pub fn push(&mut self, at: Time, origin: LogOrigin, line: &str) {
+        let stream = &mut self.streams[usize::from(origin == LogOrigin::Err)];
+        stream.push(at, line, |at, record| self.tally.take(at, record));
+
+        let mut kept =
+            if self.last_lines.len() < SEARCHED { None } else { self.last_lines.pop_front() }.unwrap_or_default();
+        line[..line.floor_char_boundary(SEARCHED_BYTES)].clone_into(&mut kept);
+        self.last_lines.push_back(kept);
+    }
+
+    /// Counts the last records, and returns whether there are any to quote.
+    pub fn finish(&mut self) -> bool {
+        for stream in &mut self.streams {
+            stream.finish(|at, record| self.tally.take(at, record));
+        }
+        !self.tally.newest.is_empty()
+    }
+
+    /// Returns the counts without any words.
+    pub fn counts(mut self) -> Activity {
+        self.finish();
+        self.tally.activity
+    }
+
+    /// Returns the counts with their examples, for a task with these variables (`NAME=value`) and this command.
+    pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
+        self.finish();
+        let Tally { mut activity, newest } = self.tally;
+        let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), variables, command);
+        let mut quoted: BTreeMap<Option<Answer>, usize> = BTreeMap::new();
+        for event in activity.by_frequency() {
+            let Some(record) = newest.get(&event) else { continue };
+            let quoted =
+                quoted.entry(if let Event::Request(_, answer) = event { Some(answer) } else { None }).or_default();
+            *quoted += 1;
+            match record {
+                _ if *quoted > QUOTED => {}
+                Record::Request(request) => activity.quote(event, words_of(request, &quoter)),
+                Record::Error(error) | Record::Warning(error) => {
+                    activity.quote(event, quoter.words(&Vec::from_iter(&error.lines), error.main));
+                }
+                Record::Other(_) => {}
+            }
+        }
+        activity
+    }
+}
+
+fn words_of(request: &Request, quoter: &Quoter<'_>) -> LastWords {
+    let target = if request.target.is_empty() { "status" } else { &request.target };
+    // A proxy says so when its server does not answer.
+    let topic = if matches!(request.status, 502 | 504) { Topic::Connection } else { Topic::NoError };
+    LastWords::of(&quoter.masked(&format!("{target} {}", request.status)), topic)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,125 @@
+//! When a logged error began, against the deploy of its revision. The tasks that the deploy replaced are the control group.
+
+use std::time::Duration;
+
+use super::stretch::GROWTH;
+use super::{BaselineQuery, LoggedError, SPAN, Stretch};
+use crate::swarm::Task;
+use crate::time::Time;
+use crate::timeline::limits::{DEFAULT_WAIT, RECENT, UNATTENDED, USUAL_START};
+
+/// The order is that in which the errors of one service matter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ErrorOnset {
+    /// It came from the first requests or jobs on, and the previous revision did not log it.
+    WithDeploy,
+    PossiblyWithDeploy,
+    /// The revision worked at first.
+    Later,
+    Unknown,
+    /// The previous revision logged it too.
+    Older,
+}
+
+impl ErrorOnset {
+    pub(crate) fn of(error: &LoggedError) -> Self {
+        let Some(past) = &error.past else { return Self::Unknown };
+        if past.before.read().is_some_and(|before| was_logged(error, before)) {
+            return Self::Older;
+        }
+
+        // A silent start says nothing: the program may not have been ready.
+        let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
+        let was_well =
+            error.would_show(Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
+        // A leak of connections or memory often takes a minute.
+        let has_proven_itself = was_well && past.has_worked && past.start.duration > DEFAULT_WAIT;
+        if has_proven_itself || (error.requests.is_none() && past.start.duration > RECENT) {
+            return Self::Later;
+        }
+
+        if past.is_start_whole && !was_well && past.before.read().is_some_and(|before| error.would_show(before)) {
+            Self::WithDeploy
+        } else {
+            Self::PossiblyWithDeploy
+        }
+    }
+}
+
+fn was_logged(error: &LoggedError, stretch: Stretch) -> bool {
+    match (error.requests, stretch.requests) {
+        (Some(now), Some(then)) if then.failed > 0 => then.failed * now.all * GROWTH > now.failed * then.all,
+        _ => stretch.errors > 0,
+    }
+}
+
+/// The tasks whose logs say whether an error came with a revision.
+pub struct ComparedTasks<'a> {
+    /// Those of the revision that Docker still has, the oldest first. There is at least one.
+    pub own: Vec<&'a Task>,
+    /// Those that the revision replaced, the newest first.
+    pub replaced: Vec<&'a Task>,
+}
+
+impl<'a> ComparedTasks<'a> {
+    /// `None` if the task is not among those of its service.
+    pub fn of(id: &str, tasks: &'a [Task], query: Option<BaselineQuery>) -> Option<Self> {
+        let task = tasks.iter().find(|task| task.id == id)?;
+        let mut started: Vec<&Task> =
+            tasks.iter().filter(|other| other.container.is_some() || other.id == id).collect();
+        started.sort_by_key(|task| task.created);
+        let restart = query.filter(|query| query.is_restart).map(|query| query.first_write);
+        let is_own = |other: &Task| is_same_revision(other, task) && other.created >= restart;
+
+        let last_other = started.iter().rposition(|other| !is_own(other) && other.created <= task.created);
+        let (earlier, later) = started.split_at(last_other.map_or(0, |at| at + 1));
+        let mut own: Vec<&Task> = later.iter().copied().filter(|other| is_own(other)).collect();
+        own.extend(own.is_empty().then_some(task));
+        let Some((before, others)) = earlier.split_last() else { return Some(Self { own, replaced: Vec::new() }) };
+
+        let end = query.map(|query| query.first_write).or(own[0].created).map(|end| end.before(SPAN));
+        let was_beside =
+            |other: &&&Task| is_same_revision(other, before) && (!other.state.is_over() || other.since >= end);
+        let replaced = [before].into_iter().chain(others.iter().rev().filter(was_beside)).copied().collect();
+        Some(Self { own, replaced })
+    }
+
+    /// Returns whether the revision was replaced so soon after its deploy that the next one may be an attempt to fix it.
+    pub fn was_brief(&self) -> bool {
+        let replaced = self.own.iter().filter_map(|task| task.since).max();
+        self.own[0].created.zip(replaced).is_some_and(|(deployed, replaced)| replaced.since(deployed) < UNATTENDED)
+    }
+
+    /// Returns the time at which the baseline ends. A write from before the replaced tasks was not of the change that replaced them.
+    pub fn first_write(&self, query: Option<BaselineQuery>) -> Time {
+        let is_of_change = |write: &Time| self.replaced.iter().any(|task| task.created < Some(*write));
+        query.map(|query| query.first_write).filter(is_of_change).or(self.own[0].created).unwrap_or_default()
+    }
+}
+
+fn is_same_revision(one: &Task, other: &Task) -> bool {
+    one.image == other.image && one.rest == other.rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+
+    #[test]
+    fn the_first_task_of_a_revision_is_compared_with_the_last_one_before_it() {
+        let service = sample::service("web", "r/web:2");
+        for (tags, first, before) in [("2", 0, None), ("112", 2, Some(1)), ("1222", 1, Some(0)), ("2122", 2, Some(1))] {
+            let task = |(tag, at): (char, i64)| Task {
+                image: format!("r/web:{tag}").into(),
+                created: Some(Time(at)),
+                container: Some("c".into()),
+                ..sample::task(&at.to_string(), &service, "a", crate::swarm::TaskState::Running, 0)
+            };
+            let tasks: Vec<Task> = tags.chars().zip(0..).map(task).collect();
+            let found = ComparedTasks::of(&tasks[tasks.len() - 1].id, &tasks, None).unwrap();
+            let expected = (&tasks[first], before.map(|at: usize| &tasks[at]));
+            assert_eq!((found.own[0], found.replaced.first().copied()), expected, "{tags}");
+        }
+    }
+}

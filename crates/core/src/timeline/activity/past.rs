@@ -1,0 +1,153 @@
+//! Compares an error with the start of its revision, with the time an hour ago, and with the tasks that its deploy replaced.
+
+use std::time::Duration;
+
+use super::counts::{start_of_second, total};
+use super::logged_error::{ErrorSign, RECURRING};
+use super::stretch::{EXPECTED, ErrorPast, GROWTH};
+use super::{Activity, Baseline, ErrorOnset, Event, LoggedError, Period, PreviousLog, Requests, SPAN, Stretch, Weight};
+use crate::time::Time;
+use crate::timeline::limits::{NEW_REVISION, RECENT, SETTLED, UNATTENDED, USUAL_START};
+
+impl Activity {
+    pub(crate) fn stretch(&self, error: &LoggedError, period: Period) -> Stretch {
+        let errors = self.total_of(period, |event| error.sign.is(event));
+        let all = self.total_of(period, |event| error.sign.has_route_of(event));
+        let has_access_log = self.counts.keys().any(|event| matches!(event, Event::Request(..)));
+        let requests = error.requests.filter(|_| has_access_log).map(|_| Requests { failed: errors, all });
+        Stretch { errors, duration: self.covered(period), requests }
+    }
+
+    /// Returns what has come since it last had an error: all of it, if it never had.
+    pub(crate) fn stretch_after(&self, error: &LoggedError) -> Stretch {
+        let last = self.counts_of(|event| error.sign.is(event)).all().last().map(|last| last.at);
+        let next_second = last.map(|last| start_of_second(last).after(Duration::from_secs(1)));
+        let stretch = self.stretch(error, next_second.map_or(Period::ALWAYS, Period::since));
+        // No request yet is no proof.
+        Stretch { requests: error.requests.map(|_| stretch.requests.unwrap_or_default()), ..stretch }
+    }
+
+    /// Lists its errors as of a time, each with its past. A small share then gets its final weight.
+    pub(crate) fn compared_errors(&self, baseline: &Baseline, now: Time) -> Vec<LoggedError> {
+        let mut errors = self.errors(now);
+        for error in &mut errors {
+            error.past = Some(self.past(error, baseline));
+            if error.weight == Weight::Undecided {
+                error.weight = self.weigh_small_share(error, now);
+            }
+        }
+        errors
+    }
+
+    /// Lists the errors that counted against it at a time, and had not stopped.
+    pub(crate) fn lasting_errors(&self, at: Time) -> Vec<LoggedError> {
+        let mut until = self.clone();
+        until.forget(Period::since(at));
+        let mut errors = until.errors(at);
+        errors.retain(|error| error.goes_on() && error.weight <= Weight::Undecided);
+        errors
+    }
+
+    /// Returns whether any error counts against it.
+    pub fn has_errors(&self) -> bool {
+        self.end().is_some_and(|end| !self.lasting_errors(end).is_empty())
+    }
+
+    /// Returns whether an error that goes on at its end came with its deploy.
+    pub fn errs_since_deploy(&self, baseline: &Baseline) -> bool {
+        let errors = self.compared_errors(baseline, self.end().unwrap_or_default());
+        errors.iter().any(|error| {
+            error.goes_on() && error.weight == Weight::Firm && ErrorOnset::of(error) == ErrorOnset::WithDeploy
+        })
+    }
+
+    fn past(&self, error: &LoggedError, baseline: &Baseline) -> ErrorPast {
+        let clean = Period::before(start_of_second(error.oldest));
+        let mut start = self.stretch(error, Period::before(error.oldest));
+        // An earlier series was a part of the start, or of the same failure at a time with few requests.
+        start.requests = start.requests.map(|all| Requests { failed: 0, all: all.all - all.failed });
+        let before = match &baseline.log {
+            None => PreviousLog::Gone,
+            Some(Ok(log)) if !log.covered(Period::before(baseline.first_write)).is_zero() => {
+                PreviousLog::Read(log.baseline_of(error, baseline.first_write))
+            }
+            Some(_) => PreviousLog::Unreadable,
+        };
+        let telling = error.explained.as_ref().map(|(line, _)| ErrorSign::Line(*line));
+        let in_old_tasks = baseline.read().and_then(|log| {
+            let counts = log.counts_of(|event| telling.as_ref().unwrap_or(&error.sign).is(event));
+            Some(counts.within(Period::since(baseline.first_write)).first()?.at)
+        });
+        ErrorPast {
+            deployed: baseline.deployed,
+            start: Stretch { errors: 0, ..start },
+            is_start_whole: self.has_start && self.covers.first().is_some_and(|first| first.to >= error.oldest),
+            has_worked: error.requests.is_some() || self.has_lost_work(error, clean),
+            before,
+            in_old_tasks,
+        }
+    }
+
+    /// Sums up the span before a time. If that is too quiet to prove anything, all that was read before it counts.
+    fn baseline_of(&self, error: &LoggedError, end: Time) -> Stretch {
+        // A second that began before the end may have errors from after it.
+        let before = Period::before(start_of_second(end));
+        let sum_up = |period: Period| {
+            let mut stretch = self.stretch(error, period);
+            // The access log may be all that is new.
+            if let Some((line, _)) = error.explained.as_ref().filter(|_| stretch.requests.is_none()) {
+                stretch.errors = self.total_of(period, |event| event == *line);
+            }
+            stretch
+        };
+        let span = sum_up(Period { from: end.before(SPAN), ..before });
+        let stretch = if span.errors > 0 || error.would_show(span) { span } else { sum_up(before) };
+        if self.was_only_at_start(error, before) {
+            let requests = stretch.requests.map(|all| Requests { failed: 0, ..all });
+            return Stretch { errors: 0, requests, ..stretch };
+        }
+        stretch
+    }
+
+    fn was_only_at_start(&self, error: &LoggedError, period: Period) -> bool {
+        let counts = self.counts_of(|event| error.sign.is(event));
+        let Some((begin, last)) = self.begin().zip(counts.within(period).last()) else { return false };
+        self.has_start && last.at.since(begin) < SETTLED && period.to.since(last.at) > 2 * USUAL_START
+    }
+
+    /// Returns whether some line came again and again before an error, and less than half as often since. A line that goes on as
+    /// before says nothing about what fails.
+    fn has_lost_work(&self, error: &LoggedError, clean: Period) -> bool {
+        let since = Period::since(error.first);
+        let (then, now) = (self.covered(clean).as_millis(), self.covered(since).as_millis());
+        self.counts.iter().filter(|(event, _)| !error.sign.is(**event)).any(|(_, counts)| {
+            let [first, .., last] = counts.within(clean) else { return false };
+            let is_work = counts.within(clean).len() >= RECURRING && last.at.since(first.at) >= SETTLED;
+            is_work && 2 * total(counts.within(since)) as u128 * then < total(counts.within(clean)) as u128 * now
+        })
+    }
+
+    /// A small share counts unless it is as frequent as before the deploy, or as in the oldest span of the last hour.
+    fn weigh_small_share(&self, error: &LoggedError, now: Time) -> Weight {
+        let earlier = match ErrorOnset::of(error) {
+            ErrorOnset::WithDeploy if now.since(error.oldest) < NEW_REVISION => None,
+            ErrorOnset::Older => error.past.and_then(|past| past.before.read()),
+            _ => {
+                let hour_ago = now.before(UNATTENDED + SPAN);
+                let from =
+                    self.covers.iter().find(|period| period.to > hour_ago).map(|period| period.from.max(hour_ago));
+                let from = from.filter(|from| now.since(*from) >= RECENT);
+                from.map(|from| self.stretch(error, Period { from, to: from.after(SPAN) }))
+            }
+        };
+        let Some(earlier) = earlier else { return Weight::Firm };
+        let expected = error.expected_in(earlier.duration);
+        if expected >= EXPECTED && earlier.errors * GROWTH < expected {
+            Weight::Firm
+        } else if earlier.errors > 0 {
+            Weight::Background
+        } else {
+            Weight::Seldom
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Good work that has stopped without an error: requests that are now refused, and lines that no longer come.
+
+use std::time::Duration;
+
+use super::counts::{Counts, total};
+use super::logged_error::RECURRING;
+use super::stretch::EXPECTED;
+use super::{Activity, Answer, Baseline, Event, Period, Route, SPAN};
+use crate::time::Time;
+use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, UNATTENDED, USUAL_START};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum StoppedWork {
+    Refused {
+        /// The newest of the requests.
+        request: String,
+        count: usize,
+        /// How many were served in the span before.
+        served: usize,
+        is_since_deploy: bool,
+    },
+    Silent {
+        silence: Duration,
+        /// Of the lines before it.
+        interval: Duration,
+        is_since_deploy: bool,
+    },
+}
+
+/// The requests to a route since the last one that was served.
+struct Refusals {
+    route: Route,
+    count: usize,
+    last_served: Option<Time>,
+}
+
+impl Activity {
+    pub(crate) fn stopped_work(&self, baseline: Option<&Baseline>, now: Time) -> Option<StoppedWork> {
+        let before = baseline.and_then(|baseline| Some((baseline.read()?, baseline.first_write)));
+        let refused = self.refusals(now).find_map(|refusals| self.refused(&refusals, before, now));
+        refused.or_else(|| self.silent_since_deploy(before?, now)).or_else(|| self.fallen_silent(now))
+    }
+
+    /// Returns whether the tasks before its deploy may show that work has stopped.
+    pub(crate) fn may_have_stopped_with_deploy(&self, now: Time) -> bool {
+        self.refusals(now).any(|refusals| refusals.last_served.is_none()) || self.silence_since_start(now).is_some()
+    }
+
+    fn refusals(&self, now: Time) -> impl Iterator<Item = Refusals> {
+        self.counts.iter().filter_map(move |(event, refused)| {
+            let Event::Request(route, Answer::Refused) = *event else { return None };
+            let served = self.counts.get(&Event::Request(route, Answer::Served));
+            let last_served = served.and_then(|served| Some(served.all().last()?.at));
+            let since = last_served.map(|at| at.after(Duration::from_secs(1))).max(Some(now.before(SPAN)))?;
+            let seconds = refused.within(Period::since(since));
+            let count = total(seconds);
+            (seconds.len() >= RECURRING && count >= EXPECTED).then_some(Refusals { route, count, last_served })
+        })
+    }
+
+    fn refused(&self, refusals: &Refusals, before: Option<(&Self, Time)>, now: Time) -> Option<StoppedWork> {
+        let Refusals { route, count, last_served } = *refusals;
+        let (log, end) = last_served.map(|at| (self, at)).or(before)?;
+        let span = Period::ending(end, SPAN);
+        let [served, refused] = [Answer::Served, Answer::Refused]
+            .map(|answer| log.total_of(span, |event| event == Event::Request(route, answer)));
+        // Some routes refuse many requests, and a bot may try passwords while nobody else logs in.
+        let is_no_chance = count * served >= 2 * EXPECTED * (refused + 1);
+        let waited = self.covered(Period { from: end, to: now }).as_millis();
+        let is_missed = served as u128 * waited >= EXPECTED as u128 * log.covered(span).as_millis();
+        let request = self.examples.get(&Event::Request(route, Answer::Refused))?.text.clone();
+        (served >= EXPECTED && is_no_chance && is_missed).then_some(StoppedWork::Refused {
+            request,
+            count,
+            served,
+            is_since_deploy: last_served.is_none(),
+        })
+    }
+
+    /// Health checks go on while a program does nothing.
+    fn work(&self) -> Counts {
+        self.counts_of(|event| !event.is_probe())
+    }
+
+    /// Returns for how long its tasks have run, if they have logged nothing but their start.
+    fn silence_since_start(&self, now: Time) -> Option<Duration> {
+        let begin = self.begin().filter(|_| self.has_start)?;
+        let has_worked = self.work().all().last().is_some_and(|last| last.at.since(begin) >= SETTLED);
+        Some(now.since(begin)).filter(|silence| !has_worked && (USUAL_START..UNATTENDED).contains(silence))
+    }
+
+    fn silent_since_deploy(&self, (log, end): (&Self, Time), now: Time) -> Option<StoppedWork> {
+        let silence = self.silence_since_start(now)?;
+        let period = Period { from: log.begin()?.after(SETTLED).max(end.before(UNATTENDED)), to: end };
+        let work = log.work();
+        let lines = work.within(period);
+        let interval = log.covered(period).checked_div(u32::try_from(total(lines)).ok()?)?;
+        let longest = log.gaps(lines).max()?.max(end.since(lines.last()?.at));
+        (lines.len() >= RECURRING && silence > 5 * longest).then_some(StoppedWork::Silent {
+            silence,
+            interval,
+            is_since_deploy: true,
+        })
+    }
+
+    /// Visitors stay away at night, so this is only about a program that answers no requests.
+    fn fallen_silent(&self, now: Time) -> Option<StoppedWork> {
+        let work = self.work();
+        let last = work.all().last().filter(|_| self.visits(Period::ALWAYS).all == 0)?.at;
+        let lines = work.within(Period::ending(last, 2 * SPAN));
+        let lasted = self.covered(Period { from: lines.first()?.at, to: last });
+        let shortest = (10 * self.gaps(lines).max()?).max(2 * USUAL_START);
+        let silence = self.covered(Period { from: last, to: now });
+        let interval = lasted / u32::try_from(total(lines) - 1).ok()?;
+        (lines.len() >= EXPECTED && lasted >= DEFAULT_WAIT && (shortest..UNATTENDED).contains(&silence))
+            .then_some(StoppedWork::Silent { silence, interval, is_since_deploy: false })
+    }
+}

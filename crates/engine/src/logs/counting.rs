@@ -1,0 +1,210 @@
+//! Counts a span of time in the log of one task. An engine can only be asked for so many last lines, and then drops the older ones.
+
+use std::time::Duration;
+
+use pinnace_core::diagnosis::last_words::LogCounter;
+use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::time::Time;
+use pinnace_core::timeline::activity::{Activity, Period, QueriedTask, SPAN, Unread};
+use pinnace_core::timeline::limits::{RECENT, UNATTENDED, USUAL_START};
+use tokio::time::{Instant, timeout_at};
+
+use super::SILENCE;
+use super::joiner::LineJoiner;
+use crate::docker::{Docker, LogRange, LogTarget};
+
+/// The most lines, and the most bytes, that are read of a task for one span.
+const MOST_LINES: u32 = 100_000;
+const MOST_BYTES: usize = 64 << 20;
+/// The most bytes that are looked at of a line. JSON cannot be read without its end.
+const LONGEST_LINE: usize = 1 << 20;
+/// The lines that a search reads from the start of a log, and from an hour ago, if they cover more than a span.
+const FIRST_LINES: u32 = 1000;
+const SEARCHED_LINES: u32 = 5000;
+/// An engine seeks no further back.
+const MOST_SKIPPED: u32 = 2_000_000;
+
+/// The log of a task, and what limits its reading.
+#[derive(Clone, Copy)]
+pub(crate) struct TaskLog<'a> {
+    pub docker: &'a Docker,
+    pub task: &'a QueriedTask,
+    /// When the task has ended; `None` while it runs.
+    pub ended: Option<Time>,
+    pub deadline: Instant,
+}
+
+/// Lines that followed each other.
+#[derive(Default)]
+pub(crate) struct Counted {
+    pub counter: LogCounter,
+    /// From the first line to the last; once the log has ended, to that time.
+    lines: Option<Period>,
+    /// What the engine counts as lines.
+    pieces: u32,
+    bytes: usize,
+    /// Set if it was read to the end of the log.
+    is_over: bool,
+    has_start: bool,
+}
+
+impl Counted {
+    /// `count` makes an activity of its lines.
+    pub fn into_activity(self, count: impl FnOnce(LogCounter) -> Activity) -> Activity {
+        let mut activity = count(self.counter);
+        activity.has_start = self.has_start;
+        self.lines.into_iter().for_each(|period| activity.cover(period));
+        activity
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.pieces == 0
+    }
+
+    fn first(&self) -> Option<Time> {
+        Some(self.lines?.from)
+    }
+
+    fn lasts(&self) -> Duration {
+        self.lines.map(|lines| lines.to.since(lines.from)).unwrap_or_default()
+    }
+}
+
+/// The end of a log, in the order in which its parts are added up.
+pub(crate) struct LogEnd {
+    pub parts: Vec<Counted>,
+    /// Set if lines are missing that were wanted.
+    pub is_cut: bool,
+}
+
+impl TaskLog<'_> {
+    /// Reads so many last lines, as far as they are new. A sample is cut if there are more.
+    pub async fn sample(self, lines: u32) -> Result<LogEnd, Unread> {
+        let last = self.last_lines(lines, self.task.since).await?;
+        Ok(LogEnd { is_cut: last.pieces >= lines || !last.is_over, parts: vec![self.up_to_end(last)] })
+    }
+
+    /// Reads so many last lines, and more if they do not cover the span before a time, or before the last line.
+    pub async fn span_before(self, time: Time, lines: u32) -> Result<LogEnd, Unread> {
+        let last = self.last_lines(lines, self.task.since).await?;
+        let Some(read) = last.lines else { return Ok(LogEnd { parts: vec![self.up_to_end(last)], is_cut: false }) };
+        // What came before a recent silence says whether that is unusual.
+        let end = if time.since(read.to) < UNATTENDED { time.min(read.to) } else { time };
+        let wanted = end.before(SPAN).max(self.task.since.unwrap_or_default());
+        if last.is_over && (last.pieces < lines || read.from <= wanted) {
+            return Ok(LogEnd { parts: vec![self.up_to_end(last)], is_cut: false });
+        }
+
+        let affordable = MOST_BYTES / (last.bytes / last.pieces as usize).max(1);
+        let most = u32::try_from(affordable).unwrap_or(u32::MAX).clamp(lines, MOST_LINES);
+        let at_its_rate = u128::from(last.pieces) * read.to.since(wanted).as_millis() / last.lasts().as_millis().max(1);
+        let likely = u32::try_from(4 * at_its_rate).unwrap_or(u32::MAX).saturating_add(FIRST_LINES).min(most);
+        // A line from before the span shows that none of it is missing.
+        let since = wanted.before(USUAL_START).max(self.task.since.unwrap_or_default());
+        let mut tail = likely;
+        let mut more = self.last_lines(tail, Some(since)).await;
+        if tail < most && more.as_ref().is_ok_and(|more| more.pieces >= tail && more.first() > Some(wanted)) {
+            tail = most;
+            more = self.last_lines(tail, Some(since)).await;
+        }
+
+        match more {
+            Ok(mut more) if more.is_over => {
+                let reaches_back = more.first() <= Some(wanted.after(Duration::from_secs(1)));
+                let is_whole =
+                    reaches_back || more.has_start || (more.pieces < tail && self.begins_before(wanted).await);
+                if let Some(lines) = more.lines.as_mut().filter(|_| is_whole && !more.has_start) {
+                    lines.from = lines.from.min(wanted);
+                }
+                Ok(LogEnd { parts: vec![self.up_to_end(more)], is_cut: !is_whole })
+            }
+            more => Ok(LogEnd { parts: more.into_iter().chain([self.up_to_end(last)]).collect(), is_cut: true }),
+        }
+    }
+
+    /// Reads the first span that its node still has. The engine has no option for that, so the stream is closed after it.
+    pub async fn start(self) -> Result<Counted, Unread> {
+        let first = self.count(LogRange::default(), |read| read.pieces >= FIRST_LINES && read.lasts() > SPAN).await?;
+        Ok(self.up_to_end(Counted { has_start: self.is_start(first.first()), ..first }))
+    }
+
+    /// Reads its start, and then a span an hour ago. Of a quiet log, that is all of the last hours.
+    pub async fn search(self, lines_an_hour: u32) -> Vec<Counted> {
+        let mut found = Vec::from_iter(self.start().await);
+        if found.iter().all(|start| !start.is_over) {
+            let tail = lines_an_hour.saturating_mul(2).clamp(SEARCHED_LINES, MOST_SKIPPED);
+            let since = (tail > SEARCHED_LINES).then(|| self.docker.clock().now().before(UNATTENDED + SPAN));
+            let range = LogRange { tail: Some(tail), since, follow: false };
+            let earlier = self.count(range, |read| read.pieces > SEARCHED_LINES && read.lasts() > SPAN).await;
+            found.extend(earlier.map(|earlier| self.up_to_end(earlier)));
+        }
+        found
+    }
+
+    /// Returns whether its node still has lines from before a time. Docker rotates logs.
+    async fn begins_before(self, time: Time) -> bool {
+        let first = self.count(LogRange::default(), |read| read.lines.is_some()).await;
+        first.is_ok_and(|first| first.first().is_some_and(|at| at <= time))
+    }
+
+    /// A log that was rotated begins long after its task.
+    fn is_start(self, first_line: Option<Time>) -> bool {
+        first_line.is_none_or(|at| at.since(self.task.created) < RECENT)
+    }
+
+    /// Nothing was logged between the last line and the end.
+    fn up_to_end(self, mut counted: Counted) -> Counted {
+        if counted.is_over {
+            let end = self.ended.unwrap_or_else(|| self.docker.clock().now());
+            let from = counted.first().or(self.task.since).unwrap_or(self.task.created);
+            counted.lines = Some(Period { from, to: counted.lines.map_or(end, |lines| lines.to.max(end)) });
+        }
+        counted
+    }
+
+    async fn last_lines(self, lines: u32, since: Option<Time>) -> Result<Counted, Unread> {
+        let last = self.count(LogRange { tail: Some(lines), since, follow: false }, |_| false).await?;
+        let has_all = last.pieces < lines && since.is_none_or(|since| since <= self.task.created);
+        Ok(Counted { has_start: has_all && self.is_start(last.first()), ..last })
+    }
+
+    /// Counts lines until there are enough, or a limit is reached.
+    async fn count(self, range: LogRange, is_enough: impl Fn(&Counted) -> bool) -> Result<Counted, Unread> {
+        let too_slow = || Unread::Fault("its node does not answer in time".to_owned());
+        let patience = || self.deadline.min(Instant::now() + SILENCE);
+        let turn = timeout_at(self.deadline, self.docker.log_turn(range)).await.map_err(|_| too_slow())?;
+        let stream = timeout_at(patience(), self.docker.logs_in_turn(turn, LogTarget::Task(&self.task.id), range));
+        let mut stream = stream.await.map_err(|_| too_slow())?.map_err(|fault| Unread::Fault(fault.why()))?;
+
+        let (mut read, mut joiner, mut lines) = (Counted::default(), LineJoiner::new(LONGEST_LINE), Vec::new());
+        while !read.is_over && !is_enough(&read) && read.pieces <= MOST_LINES && read.bytes <= 2 * MOST_BYTES {
+            match timeout_at(patience(), stream.next()).await {
+                Ok(Some(piece)) => {
+                    let piece = piece.map_err(|fault| Unread::Fault(fault.why()))?;
+                    read.pieces += 1;
+                    read.bytes += piece.text.len();
+                    joiner.push(piece, &mut lines);
+                }
+                Ok(None) => {
+                    read.is_over = true;
+                    lines = joiner.release(Instant::now());
+                }
+                Err(_) if read.is_empty() => return Err(too_slow()),
+                Err(_) => break,
+            }
+            for line in lines.drain(..) {
+                // In the log of a terminal, the engine's own report is a line without a time.
+                let Some(at) = line.at.filter(|_| line.source != LogOrigin::Engine) else {
+                    return Err(Unread::Fault(line.text.as_str().to_owned()));
+                };
+                read.counter.push(at, line.source, line.text.as_str());
+                let known = read.lines.unwrap_or(Period { from: at, to: at });
+                read.lines = Some(Period { from: known.from.min(at), to: known.to.max(at) });
+            }
+            if Instant::now() >= self.deadline {
+                break;
+            }
+        }
+        Ok(read)
+    }
+}

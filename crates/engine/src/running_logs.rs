@@ -1,0 +1,164 @@
+//! Reads the logs of the running tasks of a service, and those of earlier tasks that say when its errors began.
+
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
+use pinnace_core::diagnosis::last_words::LogCounter;
+use pinnace_core::diagnosis::running_logs::TASKS;
+use pinnace_core::swarm::Task;
+use pinnace_core::timeline::activity::{
+    Activity, Baseline, BaselineQuery, ComparedTasks, EarlierRun, LogQuery, LogReading, QueriedTask, Unread,
+};
+use pinnace_core::world::Observation;
+use tokio::time::Instant;
+
+use crate::cluster::Cluster;
+use crate::logs::counting::{Counted, LogEnd, TaskLog};
+
+/// The lines that are asked for at first. They cover the span of most logs, and else show how many do.
+const FIRST_LINES: u32 = 200;
+/// The lines of a sample, of all tasks together.
+const SAMPLED_LINES: u32 = 500;
+/// What is asked for at first of a replaced task. Its span may be too quiet to prove anything.
+const COMPARED_LINES: u32 = 1000;
+
+impl Cluster {
+    /// Answers a query. What was read by the deadline counts, and the rest is unknown.
+    pub(crate) async fn observe_logs(&self, query: &LogQuery, deadline: Instant) -> Vec<Observation> {
+        let running = join_all(query.tasks.iter().map(|task| self.running_task(task, query, deadline)));
+        let (running, earlier) = tokio::join!(running.boxed(), self.earlier_tasks(query, deadline).boxed());
+        let (tasks, baseline) = earlier.unzip();
+        let reading = LogReading {
+            query: query.clone(),
+            is_cut: running.iter().flatten().any(|(_, is_cut)| *is_cut),
+            tasks: running.into_iter().map(|read| read.map(|(activity, _)| activity)).collect(),
+            baseline,
+        };
+        let tasks = tasks.flatten().map(|tasks| Observation::Tasks { service: query.service.clone(), tasks });
+        tasks.into_iter().chain([Observation::Logs(Box::new(reading))]).collect()
+    }
+
+    /// Also returns whether its log was cut.
+    async fn running_task(
+        &self,
+        task: &QueriedTask,
+        query: &LogQuery,
+        deadline: Instant,
+    ) -> Result<(Activity, bool), Unread> {
+        let log = TaskLog { docker: &self.docker, task, ended: None, deadline };
+        let end = if query.is_sample {
+            log.sample(SAMPLED_LINES / u32::try_from(query.tasks.len()).unwrap_or(1)).boxed()
+        } else {
+            log.span_before(self.docker.clock().now(), FIRST_LINES).boxed()
+        };
+        let LogEnd { parts, is_cut } = end.await?;
+        let mut activity = Activity::default();
+        if let Some(lines_an_hour) = query.search {
+            add_counts(&mut activity, log.search(lines_an_hour).boxed().await);
+        }
+        for mut part in parts {
+            if !part.counter.finish() {
+                activity.add(part.into_activity(LogCounter::counts));
+                continue;
+            }
+            let count = |variables: &[String], command: &[String]| {
+                part.into_activity(|counter| counter.quoted(variables, command))
+            };
+            activity.add(self.docker.quote(&task.id, count).boxed().await.map_err(|fault| Unread::Fault(fault.why()))?);
+        }
+        Ok((activity, is_cut))
+    }
+
+    /// Returns all tasks of the service if they could be listed, and what the earlier ones logged; `None` unless that is asked for.
+    async fn earlier_tasks(&self, query: &LogQuery, deadline: Instant) -> Option<(Option<Vec<Task>>, Baseline)> {
+        let (asked, newest) = query.baseline.zip(query.tasks.last())?;
+        let unknown = Baseline { first_write: asked.first_write, ..Baseline::default() };
+        let all = match self.docker.tasks_of(&query.service).await {
+            Ok(all) => all,
+            Err(fault) => return Some((None, Baseline { log: Some(Err(Unread::Fault(fault.why()))), ..unknown })),
+        };
+        let Some(tasks) = ComparedTasks::of(&newest.id, &all, Some(asked)) else { return Some((Some(all), unknown)) };
+
+        let earlier = EarlierLogs { cluster: self, deadline };
+        let mut baseline = earlier.baseline(&tasks, Some(asked)).await;
+        if query.tasks.iter().all(|task| task.id != tasks.own[0].id) {
+            baseline.first_task = Some(earlier.start_of(tasks.own[0]).await);
+        }
+        baseline.earlier_runs = earlier.runs(&all, &tasks, &baseline).await;
+        Some((Some(all), baseline))
+    }
+}
+
+/// Nothing of these is quoted, so they need no mask.
+fn add_counts(activity: &mut Activity, parts: Vec<Counted>) {
+    for part in parts {
+        activity.add(part.into_activity(LogCounter::counts));
+    }
+}
+
+/// The logs of tasks that may have ended.
+#[derive(Clone, Copy)]
+struct EarlierLogs<'a> {
+    cluster: &'a Cluster,
+    deadline: Instant,
+}
+
+impl<'a> EarlierLogs<'a> {
+    fn log(self, task: &Task, queried: &'a QueriedTask) -> TaskLog<'a> {
+        let ended = task.since.filter(|_| task.state.is_over());
+        TaskLog { docker: &self.cluster.docker, task: queried, ended, deadline: self.deadline }
+    }
+
+    async fn start_of(self, task: &Task) -> Activity {
+        let start = self.log(task, &task.into()).start().boxed().await;
+        start.map(|start| start.into_activity(LogCounter::counts)).unwrap_or_default()
+    }
+
+    async fn baseline(self, tasks: &ComparedTasks<'_>, asked: Option<BaselineQuery>) -> Baseline {
+        let first_write = tasks.first_write(asked);
+        let read = async |task: &Task| {
+            let LogEnd { parts, .. } =
+                self.log(task, &task.into()).span_before(first_write, COMPARED_LINES).boxed().await?;
+            if parts.iter().all(Counted::is_empty) {
+                return Err(Unread::Empty);
+            }
+            let mut activity = Activity::default();
+            add_counts(&mut activity, parts);
+            Ok(activity)
+        };
+        let mut reads = Vec::new();
+        for task in tasks.replaced.iter().take(TASKS) {
+            reads.push(read(task).boxed());
+        }
+        let logs: Vec<Result<Activity, Unread>> = join_all(reads).await;
+        // One task that can be read shows what the revision did.
+        let log = if logs.iter().any(Result::is_ok) {
+            Some(Ok(Activity::sum(logs.iter().flatten())))
+        } else {
+            logs.into_iter().next()
+        };
+        Baseline { deployed: tasks.own[0].created.unwrap_or_default(), first_write, log, ..Baseline::default() }
+    }
+
+    /// Goes back from the previous revision, for as long as each has brought errors of its own.
+    async fn runs(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Vec<EarlierRun> {
+        let mut runs = Vec::new();
+        let mut earlier = tasks.replaced.first().map(|task| task.id.clone()).zip(baseline.read().cloned());
+        while let Some((id, end)) = earlier.take() {
+            let suspect = ComparedTasks::of(&id, all, None).filter(|tasks| end.has_errors() && tasks.was_brief());
+            if let Some(tasks) = suspect
+                && let Some(before) = tasks.replaced.first()
+            {
+                let control = self.baseline(&tasks, None).boxed().await;
+                let mut log = if end.has_start { Activity::default() } else { self.start_of(tasks.own[0]).await };
+                log.add(end);
+                if log.errs_since_deploy(&control) {
+                    runs.push(EarlierRun::Erred { task: id, had_new_image: tasks.own[0].image != before.image });
+                    earlier = control.read().map(|log| (before.id.clone(), log.clone()));
+                    continue;
+                }
+            }
+            runs.push(EarlierRun::Worked(id));
+        }
+        runs
+    }
+}
