@@ -6,7 +6,7 @@ use pinnace_core::diagnosis::last_words::LogCounter;
 use pinnace_core::diagnosis::running_logs::TASKS;
 use pinnace_core::swarm::Task;
 use pinnace_core::timeline::activity::{
-    Activity, Baseline, BaselineQuery, ComparedTasks, EarlierRun, LogQuery, LogReading, QueriedTask, Unread,
+    Activity, Baseline, BaselineQuery, ComparedTasks, EarlierRun, LogQuery, LogReading, Origin, QueriedTask, Unread,
 };
 use pinnace_core::world::Observation;
 use tokio::time::Instant;
@@ -83,6 +83,7 @@ impl Cluster {
         if query.tasks.iter().all(|task| task.id != tasks.own[0].id) {
             baseline.first_task = Some(earlier.start_of(tasks.own[0]).await);
         }
+        baseline.before_idle = earlier.before_idle(&all, &tasks, &baseline).await.map(Box::new);
         baseline.earlier_runs = earlier.runs(&all, &tasks, &baseline).await;
         Some((Some(all), baseline))
     }
@@ -139,9 +140,26 @@ impl<'a> EarlierLogs<'a> {
         Baseline { deployed: tasks.own[0].created.unwrap_or_default(), first_write, log, ..Baseline::default() }
     }
 
-    /// Goes back from the previous revision, for as long as each has brought errors of its own.
+    /// Goes back past the revisions that were replaced soon, and did no work.
+    async fn before_idle(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Option<Baseline> {
+        let mut found: Option<Baseline> = None;
+        let mut replaced = tasks.replaced.first().map(|task| task.id.clone());
+        while found.as_ref().unwrap_or(baseline).read().is_some_and(Activity::is_idle)
+            && let Some(idle) =
+                replaced.and_then(|id| ComparedTasks::of(&id, all, None)).filter(ComparedTasks::was_brief)
+        {
+            found = Some(self.baseline(&idle, None).boxed().await);
+            replaced = idle.replaced.first().map(|task| task.id.clone());
+        }
+        found
+    }
+
+    /// Goes back from the previous revision, for as long as each was replaced soon and has brought errors, or has failed to end those
+    /// of such a revision.
     async fn runs(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Vec<EarlierRun> {
         let mut runs = Vec::new();
+        // Those that have only inherited their errors. They have failed if the search finds the deploy that brought those.
+        let mut heirs: Vec<String> = Vec::new();
         let mut earlier = tasks.replaced.first().map(|task| task.id.clone()).zip(baseline.read().cloned());
         while let Some((id, end)) = earlier.take() {
             let suspect = ComparedTasks::of(&id, all, None).filter(|tasks| end.has_errors() && tasks.was_brief());
@@ -151,13 +169,18 @@ impl<'a> EarlierLogs<'a> {
                 let control = self.baseline(&tasks, None).boxed().await;
                 let mut log = if end.has_start { Activity::default() } else { self.start_of(tasks.own[0]).await };
                 log.add(end);
-                if log.errs_since_deploy(&control) {
-                    runs.push(EarlierRun::Erred { task: id, had_new_image: tasks.own[0].image != before.image });
+                if let Some(origin) = log.origin_of_errors(&control) {
+                    if origin == Origin::ItsDeploy {
+                        runs.extend(heirs.drain(..).map(|task| EarlierRun::Erred { task, had_new_image: false }));
+                        runs.push(EarlierRun::Erred { task: id, had_new_image: tasks.own[0].image != before.image });
+                    } else {
+                        heirs.push(id);
+                    }
                     earlier = control.read().map(|log| (before.id.clone(), log.clone()));
                     continue;
                 }
             }
-            runs.push(EarlierRun::Worked(id));
+            runs.push(EarlierRun::Worked(heirs.first().cloned().unwrap_or(id)));
         }
         runs
     }

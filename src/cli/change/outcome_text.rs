@@ -127,9 +127,11 @@ pub(super) fn add_log_checks(
     named: impl Fn(&str) -> String,
 ) {
     let named = &named;
-    let good = checks.iter().flat_map(|(service, check)| check.good_news().map(|news| (news, named(service))));
-    for (text, names) in grouped_as_met(good) {
-        document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
+    // Each has figures of its own.
+    for (service, check) in checks {
+        for news in check.good_news() {
+            document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {news}", named(service)));
+        }
     }
     let bad = checks.iter().flat_map(|(service, check)| check.bad_news().map(|news| (news, named(service))));
     for (text, names) in grouped_as_met(bad) {

@@ -66,10 +66,12 @@ pub(crate) struct Lacks {
 }
 
 impl RunningLog {
+    fn activities(&self) -> impl Iterator<Item = &Activity> {
+        self.tasks.values().chain(self.baseline.iter().filter_map(|baseline| baseline.first_task.as_ref()))
+    }
+
     pub(crate) fn sum(&self) -> Activity {
-        Activity::sum(
-            self.tasks.values().chain(self.baseline.iter().filter_map(|baseline| baseline.first_task.as_ref())),
-        )
+        Activity::sum(self.activities())
     }
 
     fn take(&mut self, reading: LogReading, service: &Service, now: Time) {
@@ -110,7 +112,7 @@ impl RunningLog {
         let is_fresh = |error: &LoggedError| Some(error.last) > last_error;
         let may_count = |error: &LoggedError| matches!(error.weight, Weight::Firm | Weight::Undecided | Weight::Seldom);
         let has_error = self.errors.iter().any(|error| error.weight <= Weight::Undecided && error.goes_on());
-        let is_new = service.has_new_revision() && query.updated.is_some_and(|at| now.since(at) < NEW_REVISION);
+        let is_new = service.previous.is_some() && query.updated.is_some_and(|at| now.since(at) < NEW_REVISION);
         self.lacks = Lacks {
             whole: is_partial && self.errors.iter().any(|error| may_count(error) && is_fresh(error)),
             baseline: self.baseline.is_none() && (has_error || (is_new && sum.may_have_stopped_with_deploy(now))),
@@ -122,7 +124,10 @@ impl RunningLog {
     fn judge(&mut self, sum: &Activity, now: Time) {
         // The beginning of an error is known only after a search, or if the log was read from its start.
         let baseline = self.baseline.as_deref().filter(|_| self.searched.is_some() || sum.has_start);
-        let mut errors = baseline.map_or_else(|| sum.errors(now), |baseline| sum.compared_errors(baseline, now));
+        let mut errors = baseline.map_or_else(
+            || sum.errors(now),
+            |baseline| sum.compared_errors(&self.activities().collect::<Vec<_>>(), baseline, now),
+        );
         for error in &mut errors {
             let by_our_clock = sum.covered(Period { from: error.last, to: now });
             let known = self.errors.iter().find(|known| known.sign == error.sign && known.last == error.last);

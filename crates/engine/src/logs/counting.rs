@@ -50,7 +50,7 @@ pub(crate) struct Counted {
 
 impl Counted {
     /// `count` makes an activity of its lines.
-    pub fn into_activity(self, count: impl FnOnce(LogCounter) -> Activity) -> Activity {
+    pub(crate) fn into_activity(self, count: impl FnOnce(LogCounter) -> Activity) -> Activity {
         let mut activity = count(self.counter);
         activity.has_start = self.has_start;
         self.lines.into_iter().for_each(|period| activity.cover(period));
@@ -85,7 +85,7 @@ impl TaskLog<'_> {
     }
 
     /// Reads so many last lines, and more if they do not cover the span before a time, or before the last line.
-    pub async fn span_before(self, time: Time, lines: u32) -> Result<LogEnd, Unread> {
+    pub(crate) async fn span_before(self, time: Time, lines: u32) -> Result<LogEnd, Unread> {
         let last = self.last_lines(lines, self.task.since).await?;
         let Some(read) = last.lines else { return Ok(LogEnd { parts: vec![self.up_to_end(last)], is_cut: false }) };
         // What came before a recent silence says whether that is unusual.

@@ -185,3 +185,25 @@ async fn a_row_does_not_say_no_error_above_a_fresh_one() {
     let said = operator.run(&["why", DOCS]).await;
     assert!(!said.has("no error for"), "{said:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_passes_over_the_repairs_that_did_not_help() {
+    let incident = Incident::of_failed_orders(ORDERS).await;
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["redeploy", DOCS]).await.exit(5);
+    operator.run(&["set", DOCS, "--env-add", "LOG_LEVEL=debug"]).await.exit(5);
+    let said = operator.run(&["rollback", DOCS]).await.exit(0);
+    assert!(said.has("its errors have stopped") && incident.swarm.spec(DOCS).await.contains(GOOD), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_or_a_hotfix_does_not_make_a_silent_worker_well() {
+    let incident = Incident::of_releases(&["SIM_LOGS=INFO job done"], &["SIM_LOGS=GET /healthz 200"], 1).await;
+    let operator = incident.swarm.at("node-1");
+    for command in [&["redeploy", DOCS][..], &["set", DOCS, "--env-add", "LOG_LEVEL=debug"]] {
+        operator.run(command).await.exit(0);
+        pass(60).await;
+        let said = operator.run(&["why", DOCS]).await.exit(0);
+        assert!(said.has("silent") && said.has("nothing but health checks since it started"), "{said:?}");
+    }
+}

@@ -1,5 +1,7 @@
 //! What the log of a running service shows besides an error that marks it.
 
+use std::time::Duration;
+
 use crate::diagnosis::running_logs::TASKS;
 use crate::swarm::{Database, Service};
 use crate::text::clean;
@@ -82,15 +84,17 @@ pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
                 "refuses requests that it used to serve: {request}, {count} times in a row; {before}, {served} were served"
             )
         }
-        StoppedWork::Silent { silence, interval, is_since_deploy } => {
-            let rate = match interval.as_secs() {
-                0 => "several lines a second".to_owned(),
-                _ => format!("a line about every {}", span(*interval)),
+        StoppedWork::Silent { silence, interval, is_since_deploy, has_probes } => {
+            let nothing = if *has_probes { "nothing but health checks" } else { "nothing" };
+            let rate = if interval.as_millis() < 500 {
+                "several lines a second".to_owned()
+            } else {
+                format!("a line about every {}", span((*interval).max(Duration::from_secs(1))))
             };
             if *is_since_deploy {
-                format!("has logged nothing since it started; before the deploy, {rate}")
+                format!("has logged {nothing} since it started; before the deploy, {rate}")
             } else {
-                format!("has logged nothing for {}; before, {rate}", span(*silence))
+                format!("has logged {nothing} for {}; before, {rate}", span(*silence))
             }
         }
     })

@@ -195,7 +195,7 @@ impl LogWatch {
             let repair = former.map(|former| look.repair(former, false));
             check.repair = repair.filter(|repair| repair.end == RepairEnd::Helped);
             let requests = look.sum.visits(Period::since(look.now.before(SPAN)));
-            check.requests = (requests.all > 0 && check.repair.is_none())
+            check.requests = (requests.all > 0 && check.repair.is_none() && stopped_work(world, service).is_none())
                 .then(|| format!("its new tasks answered {}, {}", counted(requests.all, "request"), failed(requests)));
         }
         let lesser = log.errors.first().filter(|error| error.goes_on() && is_new(error)).and_then(describe_lesser);

@@ -57,7 +57,7 @@ impl Request {
         self.target.split('/').filter(|segment| !segment.contains(|c: char| c.is_ascii_digit()))
     }
 
-    pub fn is_probe(&self) -> bool {
+    pub(super) fn is_probe(&self) -> bool {
         let mut segments = self.target.split('/').skip(1).filter(|segment| !segment.is_empty());
         let ends = [segments.next(), segments.last()];
         ends.into_iter().flatten().any(|segment| PROBES.split(' ').any(|probe| probe == segment))

@@ -29,12 +29,12 @@ impl Fields {
     }
 
     /// Reads the object with which a text begins.
-    pub fn of_json(text: &str) -> Option<Self> {
+    pub(super) fn of_json(text: &str) -> Option<Self> {
         serde_json::Deserializer::from_str(text).into_iter().next()?.ok().map(Self)
     }
 
     /// Reads the pairs among the words of a line. Of two with one name, the first counts.
-    pub fn of_pairs(line: &str) -> Self {
+    pub(super) fn of_pairs(line: &str) -> Self {
         let mut pairs = Map::new();
         let mut rest = line;
         while !rest.is_empty() {
@@ -80,7 +80,7 @@ impl Fields {
         self.text(ERROR)
     }
 
-    pub fn has_trace(&self) -> bool {
+    pub(super) fn has_trace(&self) -> bool {
         self.values(TRACE).filter_map(Value::as_str).any(|trace| trace.trim().contains('\n'))
     }
 

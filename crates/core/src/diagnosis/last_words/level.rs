@@ -31,7 +31,7 @@ impl Level {
     }
 
     /// Reads the letter of Go's glog and of MongoDB.
-    pub fn lettered(letter: &str) -> Option<Self> {
+    pub(super) fn lettered(letter: &str) -> Option<Self> {
         match letter {
             "D" => Some(Self::Debug),
             "I" | "W" => Some(Self::Low),

@@ -48,23 +48,27 @@ impl Message<'_> {
     }
 
     /// Returns whether one of its fields is a stack trace.
-    pub fn has_trace(&self) -> bool {
+    pub(super) fn has_trace(&self) -> bool {
         self.fields.as_ref().is_some_and(Fields::has_trace)
     }
 
     /// Returns whether it has the class of an exception behind a level or other words.
-    pub fn names_exception(&self) -> bool {
+    pub(super) fn names_exception(&self) -> bool {
         matches(|all| &all.inner_exception, &self.text) || matches(|all| &all.inner_exception, self.context)
     }
 
     /// Returns whether it has the words of an error.
-    pub fn complains(&self) -> bool {
+    pub(super) fn complains(&self) -> bool {
         matches(|all| &all.complaint, &self.text) || self.has_cause()
     }
 
     /// Returns whether it says why a request has failed, and does not only repeat the request.
-    pub fn explains_status(&self, request: &Request) -> bool {
-        self.level >= Some(Level::Error) && !self.text.contains(&request.target) && self.has_cause()
+    pub(super) fn explains_status(&self, request: &Request) -> bool {
+        let own_words = self.text.replace(&request.target, "");
+        let after_status = own_words.split_once(&request.status.to_string()).map_or("", |(_, rest)| rest);
+        // The name of a status has at most three words.
+        let is_sentence = after_status.split(' ').filter(|word| word.starts_with(char::is_alphabetic)).count() > 3;
+        self.level >= Some(Level::Error) && (is_sentence || matches(|all| &all.cause, &own_words))
     }
 
     fn has_cause(&self) -> bool {

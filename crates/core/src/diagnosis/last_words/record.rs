@@ -59,7 +59,7 @@ pub(super) struct ErrorLines {
 
 impl ErrorLines {
     /// Returns the line that says most. Some loggers write the message below a line with its level and its origin.
-    pub fn telling_text(&self) -> String {
+    pub(super) fn telling_text(&self) -> String {
         let below = self.lines.get(1).filter(|_| self.main == 0);
         [Some(&self.lines[self.main]), below].into_iter().flatten().map(|line| line.text.as_str()).collect()
     }
@@ -241,6 +241,11 @@ mod tests {
         let python = "Traceback (most recent call last):\n  File \"a.py\", line 1\n    run()";
         for (log, expected) in [
             ("ERROR no tax rate, using the default", "error ERROR no tax rate, using the default"),
+            (
+                "ERROR GET /cart 500 the coupon table is gone",
+                "500 | error ERROR GET /cart 500 the coupon table is gone",
+            ),
+            ("ERROR GET /missing 500 Internal Server Error", "500"),
             ("connection refused, the job failed", "other"),
             ("shop.Worker: job done", "other"),
             ("[2027-01-02 20:20:33] production.INFO: Validation failed {\"errors\":1}", "other"),

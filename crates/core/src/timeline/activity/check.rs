@@ -24,7 +24,7 @@ impl LogCheck {
     }
 
     /// Returns whether the change was to end an error, and the service is still marked for one.
-    pub fn has_not_helped(&self) -> bool {
+    pub(crate) fn has_not_helped(&self) -> bool {
         self.repair.as_ref().is_some_and(|repair| repair.end == RepairEnd::Failed)
     }
 
@@ -33,8 +33,8 @@ impl LogCheck {
         if let Some(job) = self.new_error.as_ref().and_then(|error| error.job.clone()) {
             return Some(Command::Logs(job) + " shows what the job did, which a rollback does not undo");
         }
-        let choose = Command::Revisions(service.to_owned())
-            + " lists what it can go back to; the revision before logged errors too";
+        let choose =
+            Command::Why(service.to_owned()) + " says what to go back to; the revision before logged errors too";
         self.follows_errors.then_some(choose)
     }
 

@@ -24,6 +24,7 @@ pub use logged_error::LoggedError;
 pub(crate) use logged_error::Weight;
 pub use onset::ComparedTasks;
 pub(crate) use onset::ErrorOnset;
+pub use past::Origin;
 pub use reading::{Baseline, BaselineQuery, EarlierRun, LogQuery, LogReading, QueriedTask, Unread};
 pub(crate) use stopped_work::StoppedWork;
 pub(crate) use stretch::{PreviousLog, Requests, Stretch};

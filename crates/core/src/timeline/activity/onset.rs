@@ -77,7 +77,8 @@ impl<'a> ComparedTasks<'a> {
         own.extend(own.is_empty().then_some(task));
         let Some((before, others)) = earlier.split_last() else { return Some(Self { own, replaced: Vec::new() }) };
 
-        let end = query.map(|query| query.first_write).or(own[0].created).map(|end| end.before(SPAN));
+        let end =
+            query.map(|query| query.first_write).into_iter().chain(own[0].created).min().map(|end| end.before(SPAN));
         let was_beside =
             |other: &&&Task| is_same_revision(other, before) && (!other.state.is_over() || other.since >= end);
         let replaced = [before].into_iter().chain(others.iter().rev().filter(was_beside)).copied().collect();
@@ -90,9 +91,12 @@ impl<'a> ComparedTasks<'a> {
         self.own[0].created.zip(replaced).is_some_and(|(deployed, replaced)| replaced.since(deployed) < UNATTENDED)
     }
 
-    /// Returns the time at which the baseline ends. A write from before the replaced tasks was not of the change that replaced them.
+    /// Returns the time at which the baseline ends. A write from before the replaced tasks was not of the change that replaced them,
+    /// and neither was a later one, such as a restart.
     pub fn first_write(&self, query: Option<BaselineQuery>) -> Time {
-        let is_of_change = |write: &Time| self.replaced.iter().any(|task| task.created < Some(*write));
+        let is_of_change = |write: &Time| {
+            Some(*write) <= self.own[0].created && self.replaced.iter().any(|task| task.created < Some(*write))
+        };
         query.map(|query| query.first_write).filter(is_of_change).or(self.own[0].created).unwrap_or_default()
     }
 }

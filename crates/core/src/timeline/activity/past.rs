@@ -7,7 +7,15 @@ use super::logged_error::{ErrorSign, RECURRING};
 use super::stretch::{EXPECTED, ErrorPast, GROWTH};
 use super::{Activity, Baseline, ErrorOnset, Event, LoggedError, Period, PreviousLog, Requests, SPAN, Stretch, Weight};
 use crate::time::Time;
-use crate::timeline::limits::{NEW_REVISION, RECENT, SETTLED, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{DEFAULT_WAIT, NEW_REVISION, RECENT, SETTLED, UNATTENDED, USUAL_START};
+
+/// Where the errors of a revision come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    ItsDeploy,
+    /// The revision before it had them too.
+    Earlier,
+}
 
 impl Activity {
     pub(crate) fn stretch(&self, error: &LoggedError, period: Period) -> Stretch {
@@ -27,11 +35,12 @@ impl Activity {
         Stretch { requests: error.requests.map(|_| stretch.requests.unwrap_or_default()), ..stretch }
     }
 
-    /// Lists its errors as of a time, each with its past. A small share then gets its final weight.
-    pub(crate) fn compared_errors(&self, baseline: &Baseline, now: Time) -> Vec<LoggedError> {
+    /// Lists its errors as of a time, each with its past. A small share then gets its final weight. It is the sum of `tasks`.
+    pub(crate) fn compared_errors(&self, tasks: &[&Self], baseline: &Baseline, now: Time) -> Vec<LoggedError> {
         let mut errors = self.errors(now);
         for error in &mut errors {
-            error.past = Some(self.past(error, baseline));
+            let erring = Self::erring_since_rollout(tasks, error, baseline.deployed);
+            error.past = Some(erring.as_ref().unwrap_or(self).past(error, baseline));
             if error.weight == Weight::Undecided {
                 error.weight = self.weigh_small_share(error, now);
             }
@@ -53,12 +62,25 @@ impl Activity {
         self.end().is_some_and(|end| !self.lasting_errors(end).is_empty())
     }
 
-    /// Returns whether an error that goes on at its end came with its deploy.
-    pub fn errs_since_deploy(&self, baseline: &Baseline) -> bool {
-        let errors = self.compared_errors(baseline, self.end().unwrap_or_default());
-        errors.iter().any(|error| {
-            error.goes_on() && error.weight == Weight::Firm && ErrorOnset::of(error) == ErrorOnset::WithDeploy
-        })
+    /// Returns when the errors began that go on at its end, if that is known.
+    pub fn origin_of_errors(&self, baseline: &Baseline) -> Option<Origin> {
+        let errors = self.compared_errors(&[], baseline, self.end()?);
+        let lasting = errors.iter().filter(|error| error.goes_on() && error.weight <= Weight::Background);
+        let origins = lasting.filter_map(|error| match ErrorOnset::of(error) {
+            ErrorOnset::WithDeploy => Some(Origin::ItsDeploy),
+            ErrorOnset::Older => Some(Origin::Earlier),
+            _ => None,
+        });
+        origins.min()
+    }
+
+    /// Sums up the tasks that have an error, if those are only some, and all came with the rollout. That their siblings work says
+    /// nothing about their start.
+    fn erring_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
+        let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
+        let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
+        let are_of_rollout = erring.iter().all(|task| task.begin() <= Some(deployed.after(DEFAULT_WAIT)));
+        (erring.len() < tasks.len() && are_of_rollout).then(|| Self::sum(erring))
     }
 
     fn past(&self, error: &LoggedError, baseline: &Baseline) -> ErrorPast {

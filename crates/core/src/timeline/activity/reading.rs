@@ -65,6 +65,8 @@ pub struct Baseline {
     pub first_write: Time,
     /// The sum of the replaced tasks, up to their end; `None` if Docker has none of them any more.
     pub log: Option<Result<Activity, Unread>>,
+    /// If the replaced tasks did no work either, as before a hotfix of a worker that hangs: what came before those.
+    pub before_idle: Option<Box<Baseline>>,
     /// The start of the revision's first task, if that no longer runs. It covers nothing if it could not be read.
     pub first_task: Option<Activity>,
     /// What the logs say of the revisions that this one has replaced, the newest first.

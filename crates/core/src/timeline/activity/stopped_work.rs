@@ -7,7 +7,7 @@ use super::logged_error::RECURRING;
 use super::stretch::EXPECTED;
 use super::{Activity, Answer, Baseline, Event, Period, Route, SPAN};
 use crate::time::Time;
-use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{DEFAULT_WAIT, NEW_REVISION, SETTLED, UNATTENDED, USUAL_START};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StoppedWork {
@@ -24,6 +24,8 @@ pub(crate) enum StoppedWork {
         /// Of the lines before it.
         interval: Duration,
         is_since_deploy: bool,
+        /// Set if it still logs health checks.
+        has_probes: bool,
     },
 }
 
@@ -36,9 +38,12 @@ struct Refusals {
 
 impl Activity {
     pub(crate) fn stopped_work(&self, baseline: Option<&Baseline>, now: Time) -> Option<StoppedWork> {
+        let baseline = baseline.filter(|baseline| now.since(baseline.deployed) < NEW_REVISION);
         let before = baseline.and_then(|baseline| Some((baseline.read()?, baseline.first_write)));
         let refused = self.refusals(now).find_map(|refusals| self.refused(&refusals, before, now));
-        refused.or_else(|| self.silent_since_deploy(before?, now)).or_else(|| self.fallen_silent(now))
+        let working = baseline.map(|baseline| baseline.before_idle.as_deref().unwrap_or(baseline));
+        let working = working.and_then(|baseline| Some((baseline.read()?, baseline.first_write)));
+        refused.or_else(|| self.silent_since_deploy(working?, now)).or_else(|| self.fallen_silent(now))
     }
 
     /// Returns whether the tasks before its deploy may show that work has stopped.
@@ -82,11 +87,24 @@ impl Activity {
         self.counts_of(|event| !event.is_probe())
     }
 
-    /// Returns for how long its tasks have run, if they have logged nothing but their start.
+    /// Returns whether its tasks have logged nothing but their start, and health checks.
+    pub fn is_idle(&self) -> bool {
+        let Some(begin) = self.begin().filter(|_| self.has_start) else { return false };
+        self.work().all().last().is_none_or(|last| last.at.since(begin) < SETTLED)
+    }
+
+    /// Returns for how long its tasks have been idle since their start.
     fn silence_since_start(&self, now: Time) -> Option<Duration> {
-        let begin = self.begin().filter(|_| self.has_start)?;
-        let has_worked = self.work().all().last().is_some_and(|last| last.at.since(begin) >= SETTLED);
-        Some(now.since(begin)).filter(|silence| !has_worked && (USUAL_START..UNATTENDED).contains(silence))
+        Some(now.since(self.begin()?)).filter(|silence| self.is_idle() && (USUAL_START..UNATTENDED).contains(silence))
+    }
+
+    fn silent(&self, silence: Duration, interval: Duration, is_since_deploy: bool) -> StoppedWork {
+        StoppedWork::Silent {
+            silence,
+            interval,
+            is_since_deploy,
+            has_probes: self.counts.keys().any(|event| event.is_probe()),
+        }
     }
 
     fn silent_since_deploy(&self, (log, end): (&Self, Time), now: Time) -> Option<StoppedWork> {
@@ -96,11 +114,7 @@ impl Activity {
         let lines = work.within(period);
         let interval = log.covered(period).checked_div(u32::try_from(total(lines)).ok()?)?;
         let longest = log.gaps(lines).max()?.max(end.since(lines.last()?.at));
-        (lines.len() >= RECURRING && silence > 5 * longest).then_some(StoppedWork::Silent {
-            silence,
-            interval,
-            is_since_deploy: true,
-        })
+        (lines.len() >= RECURRING && silence > 5 * longest).then(|| self.silent(silence, interval, true))
     }
 
     /// Visitors stay away at night, so this is only about a program that answers no requests.
@@ -113,6 +127,6 @@ impl Activity {
         let silence = self.covered(Period { from: last, to: now });
         let interval = lasted / u32::try_from(total(lines) - 1).ok()?;
         (lines.len() >= EXPECTED && lasted >= DEFAULT_WAIT && (shortest..UNATTENDED).contains(&silence))
-            .then_some(StoppedWork::Silent { silence, interval, is_since_deploy: false })
+            .then(|| self.silent(silence, interval, false))
     }
 }

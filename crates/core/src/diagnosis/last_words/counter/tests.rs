@@ -45,7 +45,7 @@ fn baseline(old: Option<Activity>, first_write: i64) -> Baseline {
 
 /// Returns the error that marks the service.
 fn marking(new: &Activity, baseline: &Baseline) -> Option<LoggedError> {
-    let errors = new.compared_errors(baseline, new.end().unwrap());
+    let errors = new.compared_errors(&[], baseline, new.end().unwrap());
     errors.into_iter().filter(|error| error.weight == Weight::Firm && error.goes_on()).min_by_key(ErrorOnset::of)
 }
 
@@ -126,6 +126,16 @@ proptest! {
 }
 
 #[test]
+fn replicas_that_work_excuse_none_that_fails_from_its_start() {
+    let before = baseline(Some(task(-180..0, &[(ORDER, 300, -180..0)])), 0);
+    for (started, expected) in [(10, ErrorOnset::WithDeploy), (150, ErrorOnset::Later)] {
+        let (good, bad) = (task(0..170, &[(ORDER, 500, 0..170)]), task(started..170, &[(FAILED_ORDER, 1000, 0..170)]));
+        let errors = Activity::sum([&good, &bad]).compared_errors(&[&good, &bad], &before, at(170));
+        assert_eq!(ErrorOnset::of(&errors[0]), expected, "{started}");
+    }
+}
+
+#[test]
 fn good_requests_to_the_same_path_hide_no_new_failure() {
     let (good, bad) = ("POST /index.php 200", "POST /index.php 500");
     let before = baseline(Some(task(-180..0, &[(good, 5, -180..0)])), 0);
@@ -148,7 +158,7 @@ fn an_error_counts_unless_something_speaks_against_it() {
         ("new and small", vec![(FAILED_ORDER, 20_000, -900..0), (ORDER, 500, hours.clone())], Firm),
         ("old and large", vec![(FAILED_ORDER, 20_000, hours.clone()), (PAGE, 500, hours.clone())], Firm),
     ] {
-        let errors = task(hours.clone(), &lines).compared_errors(&baseline(None, -7200), at(0));
+        let errors = task(hours.clone(), &lines).compared_errors(&[], &baseline(None, -7200), at(0));
         assert_eq!(errors.iter().map(|error| error.weight).collect::<Vec<_>>(), [expected], "{case}");
     }
 }
