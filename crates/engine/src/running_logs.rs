@@ -17,7 +17,7 @@ use crate::logs::counting::{Counted, LogEnd, TaskLog};
 /// The lines that are asked for at first. They cover the span of most logs, and else show how many do.
 const FIRST_LINES: u32 = 200;
 /// The lines of a sample, of all tasks together.
-const SAMPLED_LINES: u32 = 500;
+const SAMPLED_LINES: u32 = 200;
 /// What is asked for at first of a replaced task. Its span may be too quiet to prove anything.
 const COMPARED_LINES: u32 = 1000;
 

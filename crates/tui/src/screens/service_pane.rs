@@ -160,8 +160,8 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     for concern in concerns::of(world, service).iter().filter(|concern| !concern.kind.is_from_log()) {
         add("problem", StyleRole::Waiting, &concern.text);
     }
-    for line in describe_log(world, service) {
-        add("log", StyleRole::Text, &line);
+    for (nth, line) in describe_log(world, service).iter().enumerate() {
+        add(if nth == 0 { "log" } else { "" }, StyleRole::Text, line);
     }
     if let Some(old) = old_version(world, service) {
         add("old tasks", StyleRole::Waiting, &old);

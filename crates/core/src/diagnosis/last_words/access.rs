@@ -8,8 +8,21 @@ use super::level::{Token, header};
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 /// What health checks and monitors ask for: the first or the last segment of the path.
-const PROBES: &str =
-    "health healthz healthcheck health_check health-check _health livez live readyz ready ping up metrics";
+const PROBES: [&str; 13] = [
+    "health",
+    "healthz",
+    "healthcheck",
+    "health_check",
+    "health-check",
+    "_health",
+    "livez",
+    "live",
+    "readyz",
+    "ready",
+    "ping",
+    "up",
+    "metrics",
+];
 
 const STATUS: &str = "DownstreamStatus res.statusCode res.status response.status response.status_code http.response.status_code \
                       http.status_code httpRequest.status statusCode StatusCode status_code response_code status";
@@ -60,7 +73,7 @@ impl Request {
     pub(super) fn is_probe(&self) -> bool {
         let mut segments = self.target.split('/').skip(1).filter(|segment| !segment.is_empty());
         let ends = [segments.next(), segments.last()];
-        ends.into_iter().flatten().any(|segment| PROBES.split(' ').any(|probe| probe == segment))
+        ends.into_iter().flatten().any(|segment| PROBES.contains(&segment))
     }
 }
 

@@ -4,7 +4,10 @@
 const HEADER: usize = 300;
 /// The most plain words in a header, such as the names of a logger and a thread.
 const NAMES: usize = 2;
-const DATE_WORDS: &str = "Mon Tue Wed Thu Fri Sat Sun Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec AM PM UTC GMT";
+const DATE_WORDS: [&str; 23] = [
+    "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep",
+    "Oct", "Nov", "Dec", "AM", "PM", "UTC", "GMT",
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
@@ -17,16 +20,37 @@ pub(super) enum Level {
 
 impl Level {
     pub fn named(word: &str) -> Option<Self> {
-        const LEVELS: [(Level, &str); 4] = [
-            (Level::Debug, "debug dbg dbug debu trace trce trc verbose vrb fine finer finest"),
-            (Level::Low, "info inf information notice note success warn warning wrn system deprecated"),
-            (Level::Error, "error err erro eror severe fail"),
-            (Level::Fatal, "fatal fata ftl panic dpanic emerg emergency alert crit critical"),
+        const LEVELS: [(Level, &[&str]); 4] = [
+            (
+                Level::Debug,
+                &["debug", "dbg", "dbug", "debu", "trace", "trce", "trc", "verbose", "vrb", "fine", "finer", "finest"],
+            ),
+            (
+                Level::Low,
+                &[
+                    "info",
+                    "inf",
+                    "information",
+                    "notice",
+                    "note",
+                    "success",
+                    "warn",
+                    "warning",
+                    "wrn",
+                    "system",
+                    "deprecated",
+                ],
+            ),
+            (Level::Error, &["error", "err", "erro", "eror", "severe", "fail"]),
+            (
+                Level::Fatal,
+                &["fatal", "fata", "ftl", "panic", "dpanic", "emerg", "emergency", "alert", "crit", "critical"],
+            ),
         ];
         if word.len() < 3 || !word.bytes().all(|byte| byte.is_ascii_alphabetic()) {
             return None;
         }
-        let found = LEVELS.iter().find(|(_, names)| names.split(' ').any(|name| name.eq_ignore_ascii_case(word)));
+        let found = LEVELS.iter().find(|(_, names)| names.iter().any(|name| name.eq_ignore_ascii_case(word)));
         found.map(|(level, _)| *level)
     }
 
@@ -80,7 +104,7 @@ pub(super) struct Token<'a> {
 }
 
 pub(super) fn is_date_word(word: &str) -> bool {
-    word.len() <= 3 && DATE_WORDS.split(' ').any(|name| name == word)
+    word.len() <= 3 && DATE_WORDS.contains(&word)
 }
 
 /// Iterates over the tokens of a line until it has become a sentence.
