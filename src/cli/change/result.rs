@@ -65,8 +65,14 @@ impl<'a> ChangeResult<'a> {
             judged.log_checks.values_mut().for_each(|check| check.new_error = None);
         }
         let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
-        if judged.erring_service().is_some() && session.on_errors == OnErrors::Fail {
-            outcome.next.push(ON_ERRORS.into());
+        if let Some((service, _)) = judged.erring_service().filter(|_| session.on_errors != OnErrors::Report) {
+            // A job may have broken a service that the deploy did not change.
+            let can_go_back = plan.active().any(|(_, step)| step.name == service && step.rolls_out());
+            if !can_go_back {
+                outcome.next.push("`--on-errors report` lets such a deploy pass".into());
+            } else if session.on_errors == OnErrors::Fail {
+                outcome.next.push(ON_ERRORS.into());
+            }
         }
         Self { plan, progress, run, outcome, diagnoses, created, running }
     }

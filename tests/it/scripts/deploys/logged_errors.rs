@@ -25,7 +25,8 @@ async fn a_migration_that_breaks_the_old_tasks_too_is_named() {
     for web in [server("2", &[&breaks_at(0)]), old.clone()] {
         let (_swarm, operator) = deployed(&json!({ "web": old })).await;
         let said = deploy(&operator, &json!({ "migrate": job("2", 30, 0), "web": web }), &[]).await.exit(5);
-        says(&said, &["since the job shop_migrate ran", "`pinnace logs shop_migrate"]);
+        says(&said, &["since the job shop_migrate ran", "`pinnace logs shop_migrate", "`--on-errors report`"]);
+        assert_eq!(said.err.contains("`--on-errors roll-back`"), web != old, "{said:?}");
         says(&run(&operator, &["why", "shop_web"]).await, &["likely: the job shop_migrate"]);
     }
 }
