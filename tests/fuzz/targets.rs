@@ -185,6 +185,7 @@ fn databases(data: &[u8]) {
             id: name.as_str().into(),
             member: name.clone(),
             name,
+            db_node: None,
             is_certain: true,
             published: None,
             access: patroni::Access::default(),

@@ -2,7 +2,7 @@
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::databases::patroni::Source;
-use pinnace_core::swarm::databases::{DatabaseReport, Effort};
+use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
@@ -15,16 +15,23 @@ use crate::cli::connect::session::Session;
 pub async fn read(
     session: &Session,
     world: &mut World,
-    is_chosen: impl Fn(&GroupKey) -> bool,
+    is_chosen: impl Fn(&DatabaseQuery) -> bool,
     effort: Effort,
 ) -> Result<(), Failure> {
-    let mut facts = session.facts();
-    let queries: Vec<_> =
-        world.database_queries(effort, &facts).into_iter().filter(|query| is_chosen(&query.group)).collect();
-    session.cluster.learn(&queries.iter().cloned().map(FactQuery::Database).collect(), world, &mut facts).await?;
+    let (mut facts, mut queries) = (session.facts(), Vec::new());
+    // Patroni stands in for a control plane that does not answer.
+    loop {
+        let mut open = world.database_queries(effort, &facts);
+        open.retain(|query| is_chosen(query) && !queries.contains(query));
+        if open.is_empty() {
+            break;
+        }
+        session.cluster.learn(&open.iter().cloned().map(FactQuery::Database).collect(), world, &mut facts).await?;
+        queries.extend(open);
+    }
     for query in &queries {
-        let why = match world.database_report(&query.group) {
-            Some(DatabaseReport::Silent(why)) => why.clone(),
+        let why = match world.database_report(query) {
+            Some(DatabaseReport::Silent(why) | DatabaseReport::Managed(Err(why))) => why.clone(),
             Some(DatabaseReport::Patroni(survey)) if survey.source == Source::Log && !survey.clusters.is_empty() => {
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",

@@ -5,8 +5,8 @@ use pinnace_core::pinning::export;
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::pins;
 use pinnace_core::plan::Scope;
-use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::{GroupKey, GroupKind, Naming, Service, member_of};
+use pinnace_core::swarm::databases::{DatabaseQuery, Effort, Respondent};
+use pinnace_core::swarm::{GroupKey, Naming, Service, member_of};
 use pinnace_core::world::selector;
 use serde::Serialize;
 
@@ -50,7 +50,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
         Some(name) => selector::target(&world, name).map(|(key, scope)| (vec![key], scope))?,
         None => (world.groups().map(|(key, _)| key.clone()).collect(), Scope::Group),
     };
-    let is_managed = |key: &GroupKey| key.kind == GroupKind::Database && groups.contains(key);
+    let is_managed =
+        |query: &DatabaseQuery| matches!(query.to, Respondent::ControlPlane { .. }) && groups.contains(&query.group);
     super::databases::read(&session, &mut world, is_managed, Effort::Watch).await?;
     let mut all = Vec::new();
     for key in groups {

@@ -41,7 +41,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         target.as_ref().is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
     };
     let effort = if asks { Effort::Ask } else { Effort::Watch };
-    databases::read(&session, &mut world, |group| only.is_none_or(|only| only == group), effort).await?;
+    databases::read(&session, &mut world, |query| only.is_none_or(|only| *only == query.group), effort).await?;
     let mut returned = returned::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
         session.out.warn(&format!("cannot check whether a rolled-back revision has returned: {}", failure.message), "");
         BTreeMap::new()

@@ -54,7 +54,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         },
     };
     let is_named = scope != Scope::Group || world.members(&group).count() == 1;
-    databases::read(&session, &mut world, |other| *other == group, Effort::Watch).await?;
+    databases::read(&session, &mut world, |query| query.group == group, Effort::Watch).await?;
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();

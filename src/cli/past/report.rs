@@ -7,6 +7,7 @@ use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::handover::{Handover, Period, ailing, last_crash, restarted, services, troubled};
+use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::{GroupKey, Service, Task};
 use pinnace_core::world::{World, selector};
@@ -36,7 +37,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         args.group.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
-    databases::read(&session, &mut world, is_meant, pinnace_core::swarm::databases::Effort::Watch).await?;
+    databases::read(&session, &mut world, |query| is_meant(&query.group), Effort::Watch)
+        .await?;
     read_entries(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;

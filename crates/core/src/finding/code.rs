@@ -465,7 +465,7 @@ codes! {
         "Patroni is paused, and would leave PostgreSQL stopped after the restart";
         "Run `patronictl resume` in a member, then plan again.";
         "Patroni's documentation, Pause/Resume mode for the cluster";
-    WritesStop = "writes-stop", "warning; without Patroni, info in a rollback and for a pgEdge instance":
+    WritesStop = "writes-stop", "warning; info for a db node of pgEdge without a replica, and without Patroni in a rollback":
         "No other member can take writes while this one restarts: it is the only one, the others are `nofailover`, strict synchronous mode needs both, or it is a primary whose role nothing hands over.";
         "it is the only member: writes stop until it is back";
         "Choose a quiet time.";
@@ -496,7 +496,7 @@ codes! {
         "Fix the DCS first. `--allow dcs-down` stops the member anyway.";
         "Patroni's documentation, DCS Failsafe Mode";
     StaleStart = "stale-start", "warning":
-        "A member of a stopped Patroni cluster starts, and may not be the one that led last. Patroni promotes the first member that starts, and the rows that it lacks are lost.";
+        "A member of a Patroni cluster without a primary starts or restarts, and may not be the one that led last. Patroni promotes the first member that starts, and the rows that it lacks are lost.";
         "pg-2 led last, and does not start: pg-1 may be promoted without the newest rows";
         "Start the member that led last with it, or before it. If that is not known, `pg_controldata` on each member's data shows the latest checkpoint.";
         "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";

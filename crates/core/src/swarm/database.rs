@@ -69,7 +69,7 @@ impl MemberRole {
         Some(Problem::new(format!("`{ROLE}` is ignored: `{role}` is not a known role"), "write `primary` or `replica`"))
     }
 
-    pub(crate) fn named(role: Option<&str>) -> Self {
+    fn named(role: Option<&str>) -> Self {
         match role.map(|role| role.trim().to_lowercase()).as_deref() {
             Some("replica" | "standby" | "secondary" | "slave" | "follower") => Self::Replica,
             Some("primary" | "leader" | "master") => Self::Primary,

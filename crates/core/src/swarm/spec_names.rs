@@ -63,8 +63,8 @@ pub struct CommandSigns {
     /// The file name of the first word; empty without a command.
     pub program: String,
     pub starts_patroni: bool,
-    /// Set if the health check asks a path of Patroni's at its usual port; other programs have both.
-    pub asks_patroni: bool,
+    /// The local port at which the health check asks a path of Patroni's. Other programs have such paths too.
+    pub health_port: Option<u16>,
     /// Set if the command starts something else than a known database server, such as a client or a script.
     pub starts_other_program: bool,
     /// Set if the command starts a known web server, application server or queue worker.

@@ -7,9 +7,9 @@ use std::time::Duration;
 use super::World;
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::databases::control_plane::{ManagedDatabase, is_control_plane};
-use crate::swarm::databases::patroni::{self, Source, Survey};
+use crate::swarm::databases::patroni::{self, MemberService, Source, Survey};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
-use crate::swarm::{GroupKey, GroupKind, Service, ServiceId, is_postgres};
+use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
 use crate::time::Time;
 
 /// The time for which an answer that was asked for is worth more than logs that agree with it.
@@ -22,11 +22,13 @@ const FEW: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Databases {
-    /// Who can be asked about each group. The control plane's service is added when it is asked.
-    respondents: BTreeMap<GroupKey, Respondent>,
+    /// The services that may run Patroni, for each group that has any, and for each of pgEdge's databases.
+    members: BTreeMap<GroupKey, Vec<MemberService>>,
     /// The services of the control plane.
     control_planes: BTreeSet<ServiceId>,
-    reports: BTreeMap<GroupKey, Arc<DatabaseReport>>,
+    /// What Patroni said last, and what the control plane did.
+    surveys: BTreeMap<GroupKey, Arc<DatabaseReport>>,
+    managed: BTreeMap<GroupKey, Arc<DatabaseReport>>,
 }
 
 /// What is known of a service as a member of a database.
@@ -49,15 +51,14 @@ impl World {
     /// Finds out anew who can be asked about these groups.
     pub(super) fn find_databases(&mut self, groups: &BTreeSet<GroupKey>) {
         for group in groups {
-            let respondent = if group.kind == GroupKind::Database {
-                Some(Respondent::ControlPlane { service: None, spec_file: None })
+            let members = patroni::members(self.members(group));
+            if members.is_empty() {
+                self.databases.surveys.remove(group);
+            }
+            if members.is_empty() && group.kind != GroupKind::Database {
+                self.databases.members.remove(group);
             } else {
-                Some(patroni::members(self.members(group))).filter(|all| !all.is_empty()).map(Respondent::Patroni)
-            };
-            if let Some(respondent) = respondent {
-                self.databases.respondents.insert(group.clone(), respondent);
-            } else if self.databases.respondents.remove(group).is_some() {
-                self.databases.reports.remove(group);
+                self.databases.members.insert(group.clone(), members);
             }
         }
     }
@@ -69,7 +70,7 @@ impl World {
         for service in services.iter().filter_map(|id| self.services.get(id)) {
             if is_control_plane(service) {
                 self.databases.control_planes.insert(service.id.clone());
-            } else if patroni::may_be_member(service) || is_postgres(service) {
+            } else if patroni::may_be_member(service) {
                 open.insert(GroupKey::of(service));
             }
         }
@@ -78,7 +79,7 @@ impl World {
 
     /// Returns the groups about which somebody could be asked until now.
     pub(super) fn database_groups(&self) -> impl Iterator<Item = &GroupKey> {
-        self.databases.respondents.keys()
+        self.databases.members.keys()
     }
 
     /// Stores a report; returns the services whose health it may change.
@@ -93,28 +94,47 @@ impl World {
             return Vec::new();
         }
         let touched = self.member_ids(&group).to_vec();
-        self.databases.reports.insert(group, report);
+        let is_managed = matches!(*report, DatabaseReport::Managed(_));
+        let reports = if is_managed { &mut self.databases.managed } else { &mut self.databases.surveys };
+        reports.insert(group, report);
         touched
     }
 
-    /// Returns the query about a group's database; `None` if nobody can be asked.
-    pub fn database_query(&self, group: &GroupKey, effort: Effort, facts: &Facts) -> Option<DatabaseQuery> {
-        self.member_ids(group).first()?;
-        let mut to = self.databases.respondents.get(group)?.clone();
-        if let Respondent::ControlPlane { service, .. } = &mut to {
-            let mut found = self.databases.control_planes.iter().filter_map(|id| self.services.get(id));
-            let runs = |service: &&Service| is_control_plane(service) && service.running != Some(0);
-            *service = found.clone().find(runs).or_else(|| found.next()).map(|service| service.id.clone());
-            if service.is_none() && facts.control_plane().is_none() {
-                return None;
-            }
-        }
-        Some(DatabaseQuery { group: group.clone(), effort, to })
+    /// Returns the services of a group that may be members of a Patroni cluster.
+    pub(crate) fn patroni_members(&self, group: &GroupKey) -> &[MemberService] {
+        self.databases.members.get(group).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the queries about all databases that can be asked.
+    /// Returns the query for the Patroni of a group; `None` if it has none.
+    pub fn patroni_query(&self, group: &GroupKey, effort: Effort) -> Option<DatabaseQuery> {
+        self.member_ids(group).first()?;
+        let members = Some(self.patroni_members(group)).filter(|members| !members.is_empty())?;
+        Some(DatabaseQuery { group: group.clone(), effort, to: Respondent::Patroni(members.to_vec()) })
+    }
+
+    /// Returns the query for the control plane of a group; `None` if none is known.
+    pub fn control_plane_query(&self, group: &GroupKey, effort: Effort, facts: &Facts) -> Option<DatabaseQuery> {
+        self.member_ids(group).first().filter(|_| group.kind == GroupKind::Database)?;
+        self.databases.members.get(group)?;
+        let mut found = self.databases.control_planes.iter().filter_map(|id| self.services.get(id));
+        let runs = |service: &&Service| is_control_plane(service) && service.running != Some(0);
+        let service = found.clone().find(runs).or_else(|| found.next()).map(|service| service.id.clone());
+        let is_known = service.is_some() || facts.control_plane().is_some();
+        let to = Respondent::ControlPlane { service, spec_file: None };
+        is_known.then(|| DatabaseQuery { group: group.clone(), effort, to })
+    }
+
+    /// Returns the queries about all databases. Where a control plane answers, that is enough for watching.
     pub fn database_queries(&self, effort: Effort, facts: &Facts) -> Vec<DatabaseQuery> {
-        self.database_groups().filter_map(|group| self.database_query(group, effort, facts)).collect()
+        let mut queries = Vec::new();
+        for group in self.database_groups() {
+            let managed = self.control_plane_query(group, effort, facts);
+            let is_silent = self.has_control_plane(group) && self.managed(group).is_none();
+            let needs_patroni = effort > Effort::Watch || managed.is_none() || is_silent;
+            queries.extend(managed);
+            queries.extend(self.patroni_query(group, effort).filter(|_| needs_patroni));
+        }
+        queries
     }
 
     /// Returns the queries that keep what is known of the databases fresh, without any side effect.
@@ -124,27 +144,47 @@ impl World {
         queries.into_iter().map(|query| facts.renew_database(query, interval, now)).collect()
     }
 
-    /// Returns what was last heard of a group's database.
-    pub fn database_report(&self, group: &GroupKey) -> Option<&DatabaseReport> {
-        self.databases.reports.get(group).map(|report| &**report)
+    /// Returns what the respondent of a query said last.
+    pub fn database_report(&self, query: &DatabaseQuery) -> Option<&DatabaseReport> {
+        let reports = match query.to {
+            Respondent::Patroni(_) => &self.databases.surveys,
+            Respondent::ControlPlane { .. } => &self.databases.managed,
+        };
+        reports.get(&query.group).map(|report| &**report)
     }
 
-    pub(crate) fn survey(&self, group: &GroupKey) -> Option<&Survey> {
-        self.database_report(group)?.survey()
+    /// Returns what Patroni last said of a group.
+    pub fn survey(&self, group: &GroupKey) -> Option<&Survey> {
+        self.databases.surveys.get(group)?.survey()
     }
 
     /// Returns what the control plane last said of a group.
     pub fn managed(&self, group: &GroupKey) -> Option<&ManagedDatabase> {
-        self.database_report(group)?.managed()
+        self.databases.managed.get(group)?.managed()
+    }
+
+    /// Returns whether a control plane was asked about a group, with or without an answer.
+    pub fn has_control_plane(&self, group: &GroupKey) -> bool {
+        self.databases.managed.contains_key(group)
+    }
+
+    /// Returns whether another member of a service's Patroni cluster is in trouble too. Their order then decides about rows.
+    pub(crate) fn has_troubled_peer(&self, service: &Service) -> bool {
+        let members = self.patroni_members(&GroupKey::of(service));
+        let Some(own) = members.iter().find(|member| member.id == service.id && member.is_certain) else {
+            return false;
+        };
+        let mut peers = members.iter().filter(|member| member.id != own.id && member.db_node == own.db_node);
+        peers.any(|peer| self.state(&peer.id).is_trouble())
     }
 
     /// Returns what is known of a service as a member of a database.
     pub fn membership(&self, service: &Service) -> Option<Membership> {
-        if self.databases.reports.is_empty() {
+        if self.databases.surveys.is_empty() && self.databases.managed.is_empty() {
             return None;
         }
         let group = GroupKey::of(service);
-        if let Some(managed) = self.managed(&group) {
+        if let Some(managed) = self.managed(&group).filter(|_| self.survey(&group).is_none()) {
             let instance = managed.instance(service)?;
             let role = if instance.role.is_empty() { "unknown" } else { &instance.role };
             let words = [role, &instance.state, &instance.version];

@@ -12,24 +12,22 @@ use crate::cluster::Cluster;
 impl Cluster {
     /// Asks a database; that it does not answer is a report too.
     pub(crate) async fn database_report(&self, query: &DatabaseQuery) -> DatabaseReport {
-        let report = match &query.to {
+        match &query.to {
             Respondent::Patroni(services) => {
                 let job = JobName {
                     name: format!("pinnace-ask-{}", self.docker.process().new_uuid().simple()),
                     change: String::new(),
                 };
                 let survey = Patroni { docker: &self.docker, services, job }.survey(query.effort).await;
-                survey.map(DatabaseReport::Patroni).map_err(|fault| fault.why())
+                survey.map_or_else(|fault| DatabaseReport::Silent(fault.why()), DatabaseReport::Patroni)
             }
-            Respondent::ControlPlane { service, spec_file } => match ControlPlane::find(self, service.as_ref()).await {
-                Ok(api) => api
-                    .managed(&query.group.name, spec_file.as_deref())
-                    .await
-                    .map(Box::new)
-                    .map(DatabaseReport::Managed),
-                Err(why) => Err(why),
-            },
-        };
-        report.unwrap_or_else(DatabaseReport::Silent)
+            Respondent::ControlPlane { service, spec_file } => {
+                let managed = async {
+                    let api = ControlPlane::find(self, service.as_ref()).await?;
+                    api.managed(&query.group.name, spec_file.as_deref()).await
+                };
+                DatabaseReport::Managed(managed.await.map(Box::new))
+            }
+        }
     }
 }

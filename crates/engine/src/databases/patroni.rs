@@ -115,12 +115,14 @@ impl<'a> Patroni<'a> {
                 }
             }
         }
-        let has_primary = replies.values().any(Reply::is_primary);
         source = if replies.is_empty() { Source::Log } else { source };
         for one in &mut seen {
             one.reply = replies.remove(&one.service.id);
         }
+        let leading = seen.iter().filter(|seen| seen.reply.as_ref().is_some_and(Reply::is_primary));
+        let with_primary: BTreeSet<Option<String>> = leading.map(|seen| seen.service.db_node.clone()).collect();
         self.read_logs(&mut seen, |seen| {
+            let has_primary = with_primary.contains(&seen.service.db_node);
             seen.log.is_empty() && (!has_primary || (seen.reply.is_none() && !seen.service.is_certain))
         })
         .await;

@@ -67,6 +67,9 @@ impl World {
                     }));
                 }
             }
+            Behaviour::NoServer => {
+                lines.push(line(began, 2, "FATAL:  could not load library \"spock.so\": file too short".to_owned()));
+            }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
         // With `SIM_LOGS`, it writes that line once a second, until the time of `SIM_LOGS_LATER` has come.

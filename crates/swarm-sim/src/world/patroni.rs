@@ -1,7 +1,8 @@
-//! Patroni clusters. A service is a member by its variable `PATRONI_SCOPE`; `SIM_NOFAILOVER`, `SIM_PRIORITY`, `SIM_NOSTREAM`,
-//! `SIM_DELAYED`, `SIM_PORT` and `SIM_PASSWORD` stand for its configuration.
+//! Patroni clusters. A service is a member by its variable `PATRONI_SCOPE`, or as an instance of pgEdge whose command is `patroni`.
+//! `SIM_NOFAILOVER`, `SIM_PRIORITY`, `SIM_NOSTREAM`, `SIM_DELAYED`, `SIM_PORT` and `SIM_PASSWORD` stand for its configuration.
 //! Like the real one, it promotes a replica that does not stream, and rows are lost then.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
@@ -73,8 +74,15 @@ fn variable<'a>(task: &'a Task, name: &str) -> Option<&'a str> {
     task.spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 
-pub(super) fn scope(task: &Task) -> Option<&str> {
-    variable(task, "PATRONI_SCOPE")
+/// Returns the scope of a db node of pgEdge, if a task runs Patroni for one.
+fn pgedge_scope(task: &Task) -> Option<String> {
+    task.spec.container_list("Command").first()?.as_str().filter(|program| program.ends_with("patroni"))?;
+    let labels = &task.spec.value["Labels"];
+    Some(format!("{}:{}", labels["pgedge.database.id"].as_str()?, labels["pgedge.node.name"].as_str()?))
+}
+
+pub(super) fn scope(task: &Task) -> Option<Cow<'_, str>> {
+    variable(task, "PATRONI_SCOPE").map(Cow::from).or_else(|| pgedge_scope(task).map(Cow::from))
 }
 
 /// Returns the order of a command that runs pinnace's helper.
@@ -92,7 +100,7 @@ impl World {
     pub fn appoint_primary(&mut self, service: &str) {
         let runs = |task: &&Task| task.spec.name == service && task.state == TaskState::Running && task.is_wanted();
         let Some((of, id)) =
-            self.tasks.values().find(runs).and_then(|task| Some((scope(task)?.to_owned(), task.id.clone())))
+            self.tasks.values().find(runs).and_then(|task| Some((scope(task)?.into_owned(), task.id.clone())))
         else {
             return;
         };
@@ -104,7 +112,8 @@ impl World {
 
     /// Returns the tasks in which the members of a cluster run, by name.
     fn members(&self, of: &str) -> Vec<&Task> {
-        let runs = |task: &&Task| task.state == TaskState::Running && task.is_wanted() && scope(task) == Some(of);
+        let runs =
+            |task: &&Task| task.state == TaskState::Running && task.is_wanted() && scope(task).as_deref() == Some(of);
         let mut members: Vec<&Task> = self.tasks.values().filter(runs).collect();
         members.sort_by_key(|task| &task.spec.name);
         members
@@ -113,7 +122,7 @@ impl World {
     fn can_stream(&self, task: &Task, cluster: &Patroni) -> bool {
         self.now >= task.since + if variable(task, "SIM_DELAYED").is_some() { DELAY } else { CONNECTS }
             && variable(task, "SIM_NOSTREAM").is_none()
-            && self.behaviour(task) != Behaviour::NoStream
+            && !matches!(self.behaviour(task), Behaviour::NoStream | Behaviour::NoServer)
             && cluster.rewinding(&task.id, self.now).is_none()
             && !cluster.diverged.contains(&task.spec.name)
     }
@@ -137,7 +146,7 @@ impl World {
 
     /// Elects a leader when a member's task has started or is stopped.
     pub(super) fn patroni_sees(&mut self, id: &Id) {
-        let Some(of) = self.tasks.get(id).and_then(scope).map(str::to_owned) else { return };
+        let Some(of) = self.tasks.get(id).and_then(scope).map(Cow::into_owned) else { return };
         let mut cluster = self.patroni(&of).clone();
         let members = self.members(&of);
         cluster.diverged.extend(cluster.rewinding(id, self.now).map(str::to_owned));
@@ -149,6 +158,7 @@ impl World {
         }
         let led = |task: &Task| cluster.led.as_ref().is_none_or(|(name, _)| *name == task.spec.name);
         let able = members.into_iter().filter(|task| led(task) || variable(task, "SIM_NOFAILOVER").is_none());
+        let able = able.filter(|task| self.behaviour(task) != Behaviour::NoServer);
         let best = able.min_by_key(|task| !(led(task) || self.streams(task, &cluster)));
         let has_all = best.is_none_or(|task| led(task) || self.streams(task, &cluster));
         cluster.promote(best, has_all, self.now);
@@ -158,7 +168,7 @@ impl World {
     /// Answers a GET of a member's REST API.
     fn rest(&self, task: &Task, path: &str) -> Option<Value> {
         let (of, name) = (scope(task)?, &task.spec.name);
-        let (cluster, members) = (self.patroni.get(of)?, self.members(of));
+        let (cluster, members) = (self.patroni.get(&*of)?, self.members(&of));
         let server = self.server(&members, cluster);
         let streaming: Vec<&str> = members
             .iter()
@@ -203,6 +213,8 @@ impl World {
             }
             state["replication"] =
                 streaming.iter().map(|name| json!({ "application_name": name, "state": "streaming" })).collect();
+        } else if self.behaviour(task) == Behaviour::NoServer {
+            state["state"] = "starting".into();
         } else if cluster.rewinding(&task.id, self.now).is_some() {
             state["state"] = "stopped".into();
         } else {
@@ -231,7 +243,8 @@ impl World {
             .values()
             .filter(|task| task.state == TaskState::Running && task.is_wanted() && scope(task).is_some())
             .find(|task| {
-                let own = variable(task, "SIM_PORT").unwrap_or("8008");
+                let own =
+                    variable(task, "SIM_PORT").unwrap_or(if pgedge_scope(task).is_some() { "8888" } else { "8008" });
                 (super::probes::address(task).as_deref() == Some(host) && own == port)
                     || self.published_port(task, host, port).is_some_and(|target| Ok(target) == own.parse())
             })
@@ -274,7 +287,7 @@ impl World {
     fn switch_over(&mut self, order: &Value) -> Option<(u16, &'static str)> {
         let (leader, candidate) =
             (self.ordered_member(&order["leader"])?, self.ordered_member(&order["candidate"])?.clone());
-        let of = scope(leader)?.to_owned();
+        let of = scope(leader)?.into_owned();
         let cluster = self.patroni.get(&of)?;
         let listed = self.rest(leader, "/cluster")?;
         let role = &listed["members"]
@@ -313,7 +326,7 @@ impl World {
 
     /// Returns the last line that Patroni wrote in a task, with its time.
     pub(super) fn patroni_line(&self, task: &Task, until: Nanos) -> Option<(Nanos, String)> {
-        let cluster = self.patroni.get(scope(task)?)?;
+        let cluster = self.patroni.get(&*scope(task)?)?;
         let (name, pause) = (&task.spec.name, if cluster.is_paused { "PAUSE: " } else { "" });
         let text = match &cluster.leader {
             _ if cluster.led.as_ref().is_some_and(|(_, led)| *led == task.id) => {
@@ -322,7 +335,11 @@ impl World {
             Some(leader) => format!("no action. I am ({name}), a secondary, and following a leader ({leader})"),
             None => format!("Lock owner: None; I am {name}"),
         };
-        Some(((until - until % (10 * SECOND)).max(task.started? + MILLI), format!("INFO: {pause}{text}")))
+        let line = match pgedge_scope(task) {
+            Some(_) => json!({ "levelname": "INFO", "message": format!("{pause}{text}") }).to_string(),
+            None => format!("INFO: {pause}{text}"),
+        };
+        Some(((until - until % (10 * SECOND)).max(task.started? + MILLI), line))
     }
 }
 

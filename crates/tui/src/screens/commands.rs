@@ -13,7 +13,7 @@ use pinnace_core::plan::{
     DriftResolution, EndedHold, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target,
 };
 use pinnace_core::planner::forbids_scaling;
-use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
+use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{
     Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, is_postgres, member_of,
@@ -193,12 +193,8 @@ pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resol
 /// Returns the query that asks the Patroni of the selected group.
 pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<DatabaseQuery, Unavailable> {
     let (one, group) = (&model.clusters[selection.cluster], selection.group()?);
-    let has_members = one
-        .world
-        .database_report(group)
-        .and_then(DatabaseReport::survey)
-        .is_some_and(|survey| !survey.clusters.is_empty());
-    let query = has_members.then(|| one.world.database_query(group, Effort::Ask, &one.facts)).flatten();
+    let has_members = one.world.survey(group).is_some_and(|survey| !survey.clusters.is_empty());
+    let query = has_members.then(|| one.world.patroni_query(group, Effort::Ask)).flatten();
     let query =
         query.ok_or_else(|| Unavailable::Obstacle("no member of a Patroni cluster is known here".to_owned()))?;
     if model.guard(selection.cluster).read_only().is_some() { Err(Unavailable::ReadOnly) } else { Ok(query) }
@@ -207,7 +203,7 @@ pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<
 /// Plans the update of the selected database's spec in its control plane.
 pub(crate) fn make_permanent(model: &Model, selection: &Selection<'_>) -> Resolution {
     let (world, group) = (&model.clusters[selection.cluster].world, selection.group()?.clone());
-    if group.kind != GroupKind::Database || world.database_report(&group).is_none() {
+    if !world.has_control_plane(&group) {
         return Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()));
     }
     if world.history(&group).unfinished().is_some() {
@@ -301,7 +297,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
         return Intent::update(vec![PinTarget { cluster, group, key: PinScope::Group }], name);
     }
     // Of a stack, the members of its Patroni cluster have one image.
-    if selection.service.is_none() && world.database_report(&group).is_some() {
+    if selection.service.is_none() && world.survey(&group).is_some() {
         let members = world.members(&group).filter(|service| world.membership(service).is_some());
         let targets: Vec<_> =
             members.map(|member| pin_of(model, cluster, group.clone(), member)).collect::<Result<_, _>>()?;

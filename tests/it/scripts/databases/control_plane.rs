@@ -45,6 +45,7 @@ fn operator_behind(version: &str, more: &str, hook: impl Fn(&Call, When) -> Act 
             text,
             "labels = {{ 'pgedge.component' = 'postgres', 'pgedge.database.id' = 'shop', 'pgedge.node.name' = '{node}', 'pgedge.instance.id' = '{id}' }}"
         );
+        text.push_str(PGEDGE_PATRONI);
     }
     let _ = writeln!(
         text,
@@ -173,7 +174,7 @@ async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
         let said = apply(&operator, &["--pin", &image(tag)]).await.exit(1);
         says(&said, "error control-plane-refuses");
         says(&said, why);
-        assert!(operator.writes().is_empty());
+        assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
     }
     let operator = operator("v0.10.0", "");
     operator.run(&["redeploy", "postgres-n2-a", "--ack"]).await.exit(0);
@@ -201,7 +202,7 @@ async fn no_secret_and_no_limit_is_lost() {
     let options = ["--pin", &own, "--spec", file.to_str().unwrap()];
     std::fs::write(&file, complete.to_string().replace("2GiB", "4GiB")).unwrap();
     says(&apply(&operator, &options).await.exit(1), "the spec file cannot be used");
-    assert!(operator.writes().is_empty());
+    assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
 
     // The manifest's image needs no spec.
     apply(&operator, &["--pin", &image(NEW)]).await.exit(0);
@@ -291,7 +292,7 @@ async fn another_major_of_spock_is_not_posted_even_if_allowed() {
     let spock_6 = image("17.10-spock6.0.0-beta2-standard-1");
     let operator = operator("v1.0.0", &format!("[[image]]\nref = '{spock_6}'\n"));
     says(&apply(&operator, &["--pin", &spock_6, "--allow", "major-jump"]).await.exit(1), "does not accept Spock 6");
-    assert!(operator.writes().is_empty());
+    assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
 }
 
 #[tokio::test(start_paused = true)]

@@ -37,9 +37,40 @@ enum Reach {
     Job,
 }
 
+/// What a Patroni cluster is a part of. The same rules hold for both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Kind {
+    #[default]
+    Stack,
+    /// A database of pgEdge, without a control plane.
+    DbNode,
+}
+
+const KINDS: [Kind; 2] = [Kind::Stack, Kind::DbNode];
+
+/// The lines of a scenario that let an instance of pgEdge run Patroni as the real one does.
+const PGEDGE_PATRONI: &str = "spec.TaskTemplate.ContainerSpec.Command = ['/usr/local/bin/patroni']\n\
+    spec.TaskTemplate.ContainerSpec.Healthcheck.Test = ['CMD-SHELL', 'curl -Ssf http://localhost:8888/liveness']\n";
+
+impl Kind {
+    fn stack(self, reach: Reach) -> Stack {
+        Stack { kind: self, ..stack(reach) }
+    }
+
+    /// Returns the line of a scenario that puts a service into the group `db`.
+    fn group(self, component: &str) -> String {
+        let labels = "'pgedge.database.id' = 'db', 'pgedge.node.name' = 'n1'";
+        match self {
+            Self::Stack => "stack = 'db'".to_owned(),
+            Self::DbNode => format!("stack = 'db'\nlabels = {{ 'pgedge.component' = '{component}', {labels} }}"),
+        }
+    }
+}
+
 /// A stack with a Patroni cluster, beside a service that is no member.
 #[derive(Clone, Copy, Default)]
 struct Stack {
+    kind: Kind,
     reach: Reach,
     /// The number of members that it lacks of three.
     fewer: usize,
@@ -69,6 +100,7 @@ impl Stack {
         let odd = [
             ("no-stream", "no-stream"),
             ("no-start", "exit:1"),
+            ("no-server", "no-server"),
             ("slow", "healthy-after:15"),
             ("hangs", "healthy-after:900"),
             ("dies", "works-for:5"),
@@ -78,12 +110,13 @@ impl Stack {
             let _ = writeln!(text, "[[image]]\nref = '{HUB}/patroni:{tag}'\nbehaviour = '{behaviour}'");
         }
         let _ = writeln!(text, "[[image]]\nref = '{HUB}/app:1'\n[[image]]\nref = '{HUB}/app:2'");
-        let _ = writeln!(text, "[[service]]\nname = 'db_web'\nstack = 'db'\nimage = '{HUB}/app:1'\npinned = true");
+        let (web, member) = (self.kind.group("service"), self.kind.group("postgres"));
+        let _ = writeln!(text, "[[service]]\nname = 'db_web'\n{web}\nimage = '{HUB}/app:1'\npinned = true");
         for (at, name) in MEMBERS[..3 - self.fewer].iter().enumerate() {
             let node = at + 1 + usize::from(self.reach == Reach::Job);
             let _ = writeln!(
                 text,
-                "[[service]]\nname = '{name}'\nstack = 'db'\nimage = '{HUB}/patroni:1'\npinned = true\non_node = 'node-{node}'"
+                "[[service]]\nname = '{name}'\n{member}\nimage = '{HUB}/patroni:1'\npinned = true\non_node = 'node-{node}'"
             );
             if let Some(label) = self.label.filter(|_| at == 0) {
                 let _ = writeln!(text, "labels = {{ 'pinnace.patroni' = '{label}' }}");
@@ -91,8 +124,13 @@ impl Stack {
             let variable = Some(self.variables[at]).filter(|one| !one.is_empty()).unwrap_or("A=b");
             let _ = writeln!(text, "spec.TaskTemplate.ContainerSpec.Env = ['PATRONI_SCOPE=db', '{variable}']");
             text.push_str(&volume("/var/lib/postgresql/data"));
+            let (port, patroni) = if self.kind == Kind::DbNode { (8888, PGEDGE_PATRONI) } else { (8008, "") };
+            text.push_str(patroni);
             if self.reach == Reach::Port {
-                text.push_str("spec.EndpointSpec.Ports = [{ Protocol = 'tcp', TargetPort = 8008, PublishedPort = 8008, PublishMode = 'host' }]\n");
+                let _ = writeln!(
+                    text,
+                    "spec.EndpointSpec.Ports = [{{ Protocol = 'tcp', TargetPort = {port}, PublishedPort = {port}, PublishMode = 'host' }}]"
+                );
             }
         }
         let swarm = Swarm::of(&(text + self.more));

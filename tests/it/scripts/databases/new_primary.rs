@@ -7,22 +7,27 @@ use crate::support::sample;
 
 #[tokio::test(start_paused = true)]
 async fn the_old_primary_keeps_its_build_and_leads_again() {
-    let options: [&[&str]; 3] = [&[], &["--on-failure", "continue"], &["--settle", "0"]];
-    let ways = [
-        (Reach::Exec, AfterCrash::Reads),
-        (Reach::Port, AfterCrash::StaysDown),
-        (Reach::Exec, AfterCrash::Flaps),
-        (Reach::Job, AfterCrash::Reads),
-    ];
-    for (options, (reach, after)) in sample::pairs(options, ways, 3) {
-        let swarm = stack(reach).led_by(1);
-        swarm.sim.with(|world| world.patroni("db").after_crash = after);
-        let operator = swarm.at("node-1");
-        let said = pin(&operator, "apply", "dies", options).await.exit(1);
-        says(&said, "pg-2 failed as the primary: its server st");
-        assert_eq!(updated(&operator), ["db_pg-2", "db_pg-3", "db_pg-2", "db_pg-3"], "{said:?}");
-        assert_eq!((tags(&swarm), primary(&swarm).as_str(), harm(&swarm).1), (vec!["1".to_owned(); 3], "db_pg-1", 0));
-        assert_eq!(said.has("it is the primary again"), after == AfterCrash::Reads, "{said:?}");
+    for kind in KINDS {
+        let options: [&[&str]; 3] = [&[], &["--on-failure", "continue"], &["--settle", "0"]];
+        let ways = [
+            (Reach::Exec, AfterCrash::Reads),
+            (Reach::Port, AfterCrash::StaysDown),
+            (Reach::Exec, AfterCrash::Flaps),
+            (Reach::Job, AfterCrash::Reads),
+        ];
+        for (options, (reach, after)) in sample::pairs(options, ways, 3) {
+            let swarm = kind.stack(reach).led_by(1);
+            swarm.sim.with(|world| world.patroni("db").after_crash = after);
+            let operator = swarm.at("node-1");
+            let said = pin(&operator, "apply", "dies", options).await.exit(1);
+            says(&said, "pg-2 failed as the primary: its server st");
+            assert_eq!(updated(&operator), ["db_pg-2", "db_pg-3", "db_pg-2", "db_pg-3"], "{said:?}");
+            assert_eq!(
+                (tags(&swarm), primary(&swarm).as_str(), harm(&swarm).1),
+                (vec!["1".to_owned(); 3], "db_pg-1", 0)
+            );
+            assert_eq!(said.has("it is the primary again"), after == AfterCrash::Reads, "{said:?}");
+        }
     }
 }
 
@@ -38,23 +43,27 @@ async fn replicas_of_an_earlier_change_are_watched_too() {
 
 #[tokio::test(start_paused = true)]
 async fn a_later_failure_is_blamed_on_the_new_primary() {
-    let swarm = stack(Reach::Exec).led_by(1);
-    let said = pin(&swarm.at("node-1"), "apply", "dies-late", &[]).await.exit(1);
-    says(&said, "it cannot replicate: pg-2 failed as the primary");
-    assert_eq!(tags(&swarm), ["1"; 3], "{said:?}");
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        let said = pin(&swarm.at("node-1"), "apply", "dies-late", &[]).await.exit(1);
+        says(&said, "it cannot replicate: pg-2 failed as the primary");
+        assert_eq!(tags(&swarm), ["1"; 3], "{said:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_rollback_takes_a_failing_primary_first() {
-    for after in [AfterCrash::Reads, AfterCrash::StaysDown, AfterCrash::Flaps] {
-        let swarm = stack(Reach::Exec).led_by(1);
-        swarm.sim.with(|world| world.patroni("db").after_crash = after);
-        for member in [3, 2, 1] {
-            deploy(&swarm, member, "dies").await;
+    for kind in KINDS {
+        for after in [AfterCrash::Reads, AfterCrash::StaysDown, AfterCrash::Flaps] {
+            let swarm = kind.stack(Reach::Exec).led_by(1);
+            swarm.sim.with(|world| world.patroni("db").after_crash = after);
+            for member in [3, 2, 1] {
+                deploy(&swarm, member, "dies").await;
+            }
+            let (operator, failing) = (swarm.at("node-1"), primary(&swarm));
+            let said = operator.run(&["rollback", "db", "--ack", "--whole-deploy"]).await.exit(0);
+            assert_eq!((&updated(&operator)[0], tags(&swarm)), (&failing, vec!["1".to_owned(); 3]), "{said:?}");
         }
-        let (operator, failing) = (swarm.at("node-1"), primary(&swarm));
-        let said = operator.run(&["rollback", "db", "--ack", "--whole-deploy"]).await.exit(0);
-        assert_eq!((&updated(&operator)[0], tags(&swarm)), (&failing, vec!["1".to_owned(); 3]), "{said:?}");
     }
 }
 

@@ -7,160 +7,233 @@ const ALL: [Reach; 3] = [Reach::Port, Reach::Exec, Reach::Job];
 
 #[tokio::test(start_paused = true)]
 async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
-    for (reach, first) in sample::pairs(ALL, [1, 2, 3], 4) {
-        let swarm = stack(reach).led_by(first);
-        let operator = swarm.at("node-1");
-        let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
-        says(&said, "each must stream before the next, the primary last");
-        assert_eq!((tags(&swarm), harm(&swarm), jobs(&swarm).await), (vec!["2".to_owned(); 3], (1, 0), 0), "{said:?}");
-        assert_eq!(updated(&operator)[2], MEMBERS[first - 1], "{reach:?}");
-        assert!(said.took < Duration::from_secs(600), "a passed gate replaces the settle time");
+    for kind in KINDS {
+        for (reach, first) in sample::pairs(ALL, [1, 2, 3], 4) {
+            let swarm = kind.stack(reach).led_by(first);
+            let operator = swarm.at("node-1");
+            let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
+            says(&said, "each must stream before the next, the primary last");
+            assert_eq!(
+                (tags(&swarm), harm(&swarm), jobs(&swarm).await),
+                (vec!["2".to_owned(); 3], (1, 0), 0),
+                "{said:?}"
+            );
+            assert_eq!(updated(&operator)[2], MEMBERS[first - 1], "{reach:?}");
+            assert!(said.took < Duration::from_secs(600), "a passed gate replaces the settle time");
 
-        let (operator, last) = (swarm.at("node-1"), primary(&swarm));
-        operator.run(&["redeploy", "db", "--ack"]).await.exit(0);
-        assert_eq!((updated(&operator).iter().rfind(|name| *name != "db_web"), harm(&swarm)), (Some(&last), (2, 0)));
+            let (operator, last) = (swarm.at("node-1"), primary(&swarm));
+            operator.run(&["redeploy", "db", "--ack"]).await.exit(0);
+            assert_eq!(
+                (updated(&operator).iter().rfind(|name| *name != "db_web"), harm(&swarm)),
+                (Some(&last), (2, 0))
+            );
+        }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_bad_build_touches_one_replica_whatever_the_options() {
-    let options: [&[&str]; 6] = [
-        &[],
-        &["--on-failure", "continue"],
-        &["--on-failure", "roll-back-unit"],
-        &["--order", "db_pg-1,db_pg-2"],
-        &["--partial", "--settle", "0"],
-        &["--allow", "cluster-not-whole"],
-    ];
-    for ((nth, options), tag) in sample::pairs(options.into_iter().enumerate(), ["no-stream", "no-start"], 3) {
-        let swarm = stack(ALL[nth % 3]).led_by(1);
-        let operator = swarm.at("node-1");
-        let said = pin(&operator, "apply", tag, &[options, &["--ack"]].concat()).await.exit(1);
-        assert_eq!(updated(&operator), ["db_pg-2", "db_pg-2"], "{said:?}");
-        assert_eq!((tags(&swarm), harm(&swarm), jobs(&swarm).await), (vec!["1".to_owned(); 3], (0, 0), 0), "{said:?}");
+    for kind in KINDS {
+        let options: [&[&str]; 6] = [
+            &[],
+            &["--on-failure", "continue"],
+            &["--on-failure", "roll-back-unit"],
+            &["--order", "db_pg-1,db_pg-2"],
+            &["--partial", "--settle", "0"],
+            &["--allow", "cluster-not-whole"],
+        ];
+        for ((nth, options), tag) in
+            sample::pairs(options.into_iter().enumerate(), ["no-stream", "no-start", "no-server"], 3)
+        {
+            let swarm = kind.stack(ALL[nth % 3]).led_by(1);
+            let operator = swarm.at("node-1");
+            let said = pin(&operator, "apply", tag, &[options, &["--ack"]].concat()).await.exit(1);
+            assert_eq!(updated(&operator), ["db_pg-2", "db_pg-2"], "{said:?}");
+            assert_eq!(
+                (tags(&swarm), harm(&swarm), jobs(&swarm).await),
+                (vec!["1".to_owned(); 3], (0, 0), 0),
+                "{said:?}"
+            );
+        }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn going_on_after_a_failed_gate_never_reaches_the_primary() {
-    let swarm = stack(Reach::Exec).led_by(1);
-    let operator = swarm.at("node-1");
-    let file = operator.home().join("db.plan").display().to_string();
-    pin(&swarm.at("node-1"), "plan", "no-stream", &["--out", &file]).await;
-    let killed = swarm.behind("node-1", |call, when| {
-        if call.what().contains(" f-- ") && when == When::After { Act::Kill } else { Act::Pass }
-    });
-    assert_eq!(killed.run(&["apply", &file]).await.code, None);
-    says(&resume(&operator, "db", &["--continue", "--ack", "--on-failure", "continue"]).await, "not whole");
-    assert_eq!((tags(&swarm)[0].as_str(), harm(&swarm)), ("1", (0, 0)));
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        let operator = swarm.at("node-1");
+        let file = operator.home().join("db.plan").display().to_string();
+        pin(&swarm.at("node-1"), "plan", "no-stream", &["--out", &file]).await;
+        let killed = swarm.behind("node-1", |call, when| {
+            if call.what().contains(" f-- ") && when == When::After { Act::Kill } else { Act::Pass }
+        });
+        assert_eq!(killed.run(&["apply", &file]).await.code, None);
+        says(&resume(&operator, "db", &["--continue", "--ack", "--on-failure", "continue"]).await, "not whole");
+        assert_eq!((tags(&swarm)[0].as_str(), harm(&swarm)), ("1", (0, 0)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn roles_are_read_again_before_each_step() {
-    let swarm = stack(Reach::Exec).led_by(1);
-    let moved = swarm.clone();
-    // The plan has pg-3 second; it becomes the primary while pg-2 is updated.
-    let is_first = std::sync::atomic::AtomicBool::new(true);
-    let operator = swarm.behind("node-1", move |call, when| {
-        if call.service().is_some() && when == When::After && is_first.swap(false, std::sync::atomic::Ordering::SeqCst)
-        {
-            moved.sim.with(|world| world.appoint_primary("db_pg-3"));
-        }
-        Act::Pass
-    });
-    pin(&operator, "apply", "2", &[]).await.exit(0);
-    assert_eq!(
-        (updated(&operator), harm(&swarm)),
-        (["db_pg-2", "db_pg-1", "db_pg-3"].map(String::from).to_vec(), (1, 0))
-    );
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        let moved = swarm.clone();
+        // The plan has pg-3 second; it becomes the primary while pg-2 is updated.
+        let is_first = std::sync::atomic::AtomicBool::new(true);
+        let operator = swarm.behind("node-1", move |call, when| {
+            if call.service().is_some()
+                && when == When::After
+                && is_first.swap(false, std::sync::atomic::Ordering::SeqCst)
+            {
+                moved.sim.with(|world| world.appoint_primary("db_pg-3"));
+            }
+            Act::Pass
+        });
+        pin(&operator, "apply", "2", &[]).await.exit(0);
+        assert_eq!(
+            (updated(&operator), harm(&swarm)),
+            (["db_pg-2", "db_pg-1", "db_pg-3"].map(String::from).to_vec(), (1, 0))
+        );
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_the_code_of_the_finding_restarts_a_primary_without_replicas() {
-    for reach in ALL.into_iter().take(sample::amount(1, ALL.len())) {
-        let swarm = stack(reach).led_by(1);
-        deploy(&swarm, 2, "no-stream").await;
-        let operator = swarm.at("node-1");
-        let only = format!("--pin=pg-1={HUB}/patroni:2");
-        says(&operator.run(&["apply", "db", &only, "--ack"]).await.exit(1), "the cluster is not whole");
+    for kind in KINDS {
+        for reach in ALL.into_iter().take(sample::amount(1, ALL.len())) {
+            let swarm = kind.stack(reach).led_by(1);
+            deploy(&swarm, 2, "no-stream").await;
+            let operator = swarm.at("node-1");
+            let only = format!("--pin=db_pg-1={HUB}/patroni:2");
+            says(&operator.run(&["apply", "db", &only, "--ack"]).await.exit(1), "the cluster is not whole");
 
-        deploy(&swarm, 3, "no-stream").await;
-        for more in [&[][..], &["--partial", "--on-failure", "continue"], &["--allow", "cluster-not-whole"]] {
-            says(&operator.run(&[&["apply", "db", &only, "--ack"], more].concat()).await.exit(1), "no replica streams");
+            deploy(&swarm, 3, "no-stream").await;
+            for more in [&[][..], &["--partial", "--on-failure", "continue"], &["--allow", "cluster-not-whole"]] {
+                says(
+                    &operator.run(&[&["apply", "db", &only, "--ack"], more].concat()).await.exit(1),
+                    "no replica streams",
+                );
+            }
+            says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica streams");
+            assert!(updated(&operator).is_empty(), "{reach:?}");
+
+            operator.run(&["apply", "db", &only, "--ack", "--allow", "no-replica-streams"]).await;
+            assert_eq!((updated(&operator)[0].as_str(), harm(&swarm)), ("db_pg-1", (1, 1)), "as the finding said");
         }
-        says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica streams");
-        assert!(updated(&operator).is_empty(), "{reach:?}");
-
-        operator.run(&["apply", "db", &only, "--ack", "--allow", "no-replica-streams"]).await;
-        assert_eq!((updated(&operator)[0].as_str(), harm(&swarm)), ("db_pg-1", (1, 1)), "as the finding said");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_rollback_mends_the_broken_members_first() {
-    let swarm = stack(Reach::Exec).led_by(1);
-    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
-    swarm.sim.with(|world| world.appoint_primary("db_pg-1"));
-    // Both replicas break after the change, and recover with a restart.
-    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-3".to_owned()]));
-    let mending = swarm.clone();
-    let operator = swarm.behind("node-1", move |call, _| {
-        call.service().into_iter().for_each(|_| mending.sim.with(|world| world.patroni("db").diverged.clear()));
-        Act::Pass
-    });
-    operator.run(&["rollback", "db", "--ack", "--all-at-once"]).await.exit(0);
-    assert_eq!(updated(&operator), ["db_pg-3", "db_pg-2", "db_pg-1"]);
-    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+        swarm.sim.with(|world| world.appoint_primary("db_pg-1"));
+        // Both replicas break after the change, and recover with a restart.
+        swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-3".to_owned()]));
+        let mending = swarm.clone();
+        let operator = swarm.behind("node-1", move |call, _| {
+            call.service().into_iter().for_each(|_| mending.sim.with(|world| world.patroni("db").diverged.clear()));
+            Act::Pass
+        });
+        operator.run(&["rollback", "db", "--ack", "--all-at-once"]).await.exit(0);
+        assert_eq!(updated(&operator), ["db_pg-3", "db_pg-2", "db_pg-1"]);
+        assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_rollback_stops_at_a_member_that_has_diverged() {
-    let swarm = stack(Reach::Exec).led_by(1);
-    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
-    swarm.sim.with(|world| world.patroni("db").diverged.insert("db_pg-1".to_owned()));
-    let operator = swarm.at("node-1");
-    let said = operator.run(&["rollback", "db", "--ack"]).await;
-    says(&said, "it has diverged");
-    says(&said, "patronictl reinit db db_pg-1");
-    assert_eq!((said.code != Some(0), updated(&operator)), (true, vec!["db_pg-1".to_owned()]), "{said:?}");
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+        swarm.sim.with(|world| world.patroni("db").diverged.insert("db_pg-1".to_owned()));
+        let operator = swarm.at("node-1");
+        let said = operator.run(&["rollback", "db", "--ack"]).await;
+        says(&said, "it has diverged");
+        says(&said, "patronictl reinit db db_pg-1");
+        assert_eq!((said.code != Some(0), updated(&operator)), (true, vec!["db_pg-1".to_owned()]), "{said:?}");
 
-    swarm.sim.with(|world| world.patroni("db").diverged.clear());
-    resume(&operator, "db", &["--continue"]).await;
-    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+        swarm.sim.with(|world| world.patroni("db").diverged.clear());
+        resume(&operator, "db", &["--continue"]).await;
+        assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_another_client_broke_is_rolled_back() {
-    let swarm = stack(Reach::Port).led_by(1);
-    deploy(&swarm, 2, "no-stream").await;
-    let operator = swarm.at("node-1");
-    operator.run(&["rollback", "db", "--ack"]).await.exit(0);
-    assert_eq!((updated(&operator), tags(&swarm)), (vec!["db_pg-2".to_owned()], vec!["1".to_owned(); 3]));
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Port).led_by(1);
+        deploy(&swarm, 2, "no-stream").await;
+        let operator = swarm.at("node-1");
+        operator.run(&["rollback", "db", "--ack"]).await.exit(0);
+        assert_eq!((updated(&operator), tags(&swarm)), (vec!["db_pg-2".to_owned()], vec!["1".to_owned(); 3]));
+    }
+}
+
+/// Gives all members an image whose server does not start, the primary `db_pg-2` last. It takes writes until then.
+async fn without_any_server(kind: Kind, reach: Reach) -> Swarm {
+    let swarm = kind.stack(reach).led_by(2);
+    for member in [1, 3, 2] {
+        deploy(&swarm, member, "no-server").await;
+    }
+    swarm
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_former_primary_comes_back_first() {
+    for (kind, reach) in sample::pairs(KINDS, ALL, 4) {
+        let swarm = without_any_server(kind, reach).await;
+        let operator = swarm.at("node-1");
+        let status = operator.run(&["status", "db", "--json"]).await.exit(1).json();
+        let next = status["services"][0]["next"]["command"].as_str().unwrap().to_owned();
+        assert!(next.starts_with("pinnace rollback ") && next.ends_with("/db"), "{next}");
+        let said = operator.run(&["rollback", "db", "--ack"]).await.exit(0);
+        assert_eq!((updated(&operator)[0].as_str(), harm(&swarm)), ("db_pg-2", (0, 0)), "{said:?}");
+        assert_eq!(tags(&swarm), ["1"; 3]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_does_not_come_back_before_the_former_primary() {
+    for kind in KINDS {
+        let swarm = without_any_server(kind, Reach::Exec).await;
+        let operator = swarm.at("node-1");
+        let alone = operator.run(&["apply", "db", &format!("--pin=db_pg-1={HUB}/patroni:2")]).await.exit(3);
+        says(&alone, "pg-2 led last, and is not in this plan");
+        operator.run(&["rollback", "db_pg-1", "--ack"]).await.exit(0);
+        assert_eq!((updated(&operator), harm(&swarm)), (["db_pg-2", "db_pg-1"].map(String::from).to_vec(), (0, 0)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_paused_cluster_is_not_touched() {
-    for reach in ALL {
-        let swarm = stack(reach).led_by(1);
-        swarm.sim.with(|world| world.patroni("db").is_paused = true);
-        let operator = swarm.at("node-1");
-        let said = pin(&operator, "apply", "2", &["--ack"]).await.exit(1);
-        says(&said, "error patroni-paused");
-        assert!(updated(&operator).is_empty());
+    for kind in KINDS {
+        for reach in ALL {
+            let swarm = kind.stack(reach).led_by(1);
+            swarm.sim.with(|world| world.patroni("db").is_paused = true);
+            let operator = swarm.at("node-1");
+            let said = pin(&operator, "apply", "2", &["--ack"]).await.exit(1);
+            says(&said, "error patroni-paused");
+            assert!(updated(&operator).is_empty());
+        }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_candidate_may_lead() {
-    let swarm = Stack { variables: ["", "SIM_NOFAILOVER=1", ""], ..Stack::default() }.led_by(1);
-    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
-    assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-3", (1, 0)));
+    for kind in KINDS {
+        let swarm = Stack { variables: ["", "SIM_NOFAILOVER=1", ""], kind, ..Stack::default() }.led_by(1);
+        pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+        assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-3", (1, 0)));
 
-    let swarm = stack(Reach::Exec).led_by(2);
-    swarm.sim.with(|world| world.patroni("db").is_synchronous = true);
-    let said = pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
-    says(&said, "sync replica");
-    assert_eq!(harm(&swarm), (1, 0));
+        let swarm = kind.stack(Reach::Exec).led_by(2);
+        swarm.sim.with(|world| world.patroni("db").is_synchronous = true);
+        let said = pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+        says(&said, "sync replica");
+        assert_eq!(harm(&swarm), (1, 0));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -241,36 +314,40 @@ async fn a_job_has_no_volume_and_shows_nowhere() {
 
 #[tokio::test(start_paused = true)]
 async fn a_drain_switches_over_first_or_drains_nothing() {
-    for reach in [Reach::Port, Reach::Exec] {
-        let swarm = stack(reach).led_by(2);
-        let said = swarm.at("node-1").run(&["node", "drain", "node-2", "--ack"]).await.exit(0);
-        says(&said, "switch the primary over from pg-2");
-        says(&said, "the primary is pg-");
-        assert_eq!(harm(&swarm), (1, 0));
+    for kind in KINDS {
+        for reach in [Reach::Port, Reach::Exec] {
+            let swarm = kind.stack(reach).led_by(2);
+            let said = swarm.at("node-1").run(&["node", "drain", "node-2", "--ack"]).await.exit(0);
+            says(&said, "switch the primary over from pg-2");
+            says(&said, "the primary is pg-");
+            assert_eq!(harm(&swarm), (1, 0));
+        }
+        let swarm = kind.stack(Reach::Exec).led_by(2);
+        swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
+        let operator = swarm.at("node-1");
+        says(&operator.run(&["node", "drain", "node-2", "--ack"]).await.exit(1), "error no-replica-streams");
+        assert_eq!(primary(&swarm), "db_pg-2");
+        operator.run(&["node", "drain", "node-2", "--ack", "--allow", "no-replica-streams"]).await.exit(0);
     }
-    let swarm = stack(Reach::Exec).led_by(2);
-    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
-    let operator = swarm.at("node-1");
-    says(&operator.run(&["node", "drain", "node-2", "--ack"]).await.exit(1), "error no-replica-streams");
-    assert_eq!(primary(&swarm), "db_pg-2");
-    operator.run(&["node", "drain", "node-2", "--ack", "--allow", "no-replica-streams"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn scaling_to_none_keeps_the_same_rules() {
-    let swarm = stack(Reach::Exec).led_by(2);
-    swarm.at("node-1").run(&["scale", "db_pg-2=0", "--ack"]).await.exit(0);
-    assert_eq!(harm(&swarm), (1, 0));
+    for kind in KINDS {
+        let swarm = kind.stack(Reach::Exec).led_by(2);
+        swarm.at("node-1").run(&["scale", "db_pg-2=0", "--ack"]).await.exit(0);
+        assert_eq!(harm(&swarm), (1, 0));
 
-    let swarm = stack(Reach::Exec).led_by(2);
-    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
-    let operator = swarm.at("node-1");
-    says(&operator.run(&["scale", "db_pg-2=0", "--ack"]).await.exit(1), "error no-replica-streams");
-    says(
-        &operator.run(&["scale", "db_pg-1=0", "db_pg-2=0", "db_pg-3=0", "--ack"]).await.exit(0),
-        "warning writes-stop",
-    );
-    assert_eq!((updated(&operator)[2].as_str(), harm(&swarm)), ("db_pg-2", (0, 0)));
+        let swarm = kind.stack(Reach::Exec).led_by(2);
+        swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
+        let operator = swarm.at("node-1");
+        says(&operator.run(&["scale", "db_pg-2=0", "--ack"]).await.exit(1), "error no-replica-streams");
+        says(
+            &operator.run(&["scale", "db_pg-1=0", "db_pg-2=0", "db_pg-3=0", "--ack"]).await.exit(0),
+            "warning writes-stop",
+        );
+        assert_eq!((updated(&operator)[2].as_str(), harm(&swarm)), ("db_pg-2", (0, 0)));
+    }
 }
 
 #[tokio::test(start_paused = true)]

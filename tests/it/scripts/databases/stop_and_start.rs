@@ -8,25 +8,30 @@ use crate::support::sample;
 const STOP: [&str; 5] = ["scale", "db_pg-1=0", "db_pg-2=0", "db_pg-3=0", "--ack"];
 const START: [&str; 4] = ["scale", "db_pg-1=start", "db_pg-2=start", "db_pg-3=start"];
 
-async fn stopped(reach: Reach, first: usize) -> Swarm {
-    let swarm = stack(reach).led_by(first);
+async fn stopped(kind: Kind, reach: Reach, first: usize) -> Swarm {
+    let swarm = kind.stack(reach).led_by(first);
     swarm.at("node-1").run(&STOP).await.exit(0);
     swarm
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_member_that_led_last_starts_first() {
-    for (reach, first) in sample::pairs([Reach::Port, Reach::Exec, Reach::Job], [2, 3, 1], 3) {
-        let swarm = stopped(reach, first).await;
-        let operator = swarm.at("node-2");
-        says(&operator.run(&START).await.exit(0), "it led last, so it starts first");
-        assert_eq!((updated(&operator)[0].as_str(), harm(&swarm), jobs(&swarm).await), (MEMBERS[first - 1], (0, 0), 0));
+    for kind in KINDS {
+        for (reach, first) in sample::pairs([Reach::Port, Reach::Exec, Reach::Job], [2, 3, 1], 3) {
+            let swarm = stopped(kind, reach, first).await;
+            let operator = swarm.at("node-2");
+            says(&operator.run(&[&START[..], &["--ack"]].concat()).await.exit(0), "it led last, so it starts first");
+            assert_eq!(
+                (updated(&operator)[0].as_str(), harm(&swarm), jobs(&swarm).await),
+                (MEMBERS[first - 1], (0, 0), 0)
+            );
+        }
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn so_it_does_after_an_update_while_stopped_and_when_the_stop_is_undone() {
-    let swarm = stopped(Reach::Exec, 3).await;
+    let swarm = stopped(Kind::Stack, Reach::Exec, 3).await;
     pin(&swarm.at("node-1"), "apply", "2", &["--ack"]).await.exit(0);
     swarm.at("node-1").run(&START).await.exit(0);
     assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-3", (0, 0)));
@@ -40,7 +45,7 @@ async fn so_it_does_after_an_update_while_stopped_and_when_the_stop_is_undone() 
 
 #[tokio::test(start_paused = true)]
 async fn another_member_alone_needs_an_acknowledgement() {
-    let swarm = stopped(Reach::Exec, 2).await;
+    let swarm = stopped(Kind::Stack, Reach::Exec, 2).await;
     let operator = swarm.at("node-1");
     let said = operator.run(&["scale", "db_pg-1=start"]).await.exit(3);
     assert!(said.has("warning stale-start") && said.has("db_pg-2=start"), "{said:?}");
@@ -62,7 +67,7 @@ async fn what_another_client_stopped_or_started_is_not_taken_for_known() {
     scale(&swarm, 0).await;
     says(&swarm.at("node-1").run(&START).await.exit(3), "which member led last is not known");
 
-    let swarm = stopped(Reach::Exec, 2).await;
+    let swarm = stopped(Kind::Stack, Reach::Exec, 2).await;
     scale(&swarm, 1).await;
     scale(&swarm, 0).await;
     says(&swarm.at("node-1").run(&START).await.exit(3), "pg-2 likely led last, but another tool");
@@ -70,7 +75,7 @@ async fn what_another_client_stopped_or_started_is_not_taken_for_known() {
 
 #[tokio::test(start_paused = true)]
 async fn the_others_wait_until_it_leads() {
-    let swarm = stopped(Reach::Exec, 2).await;
+    let swarm = stopped(Kind::Stack, Reach::Exec, 2).await;
     swarm.sim.with(|world| world.patroni("db").after_crash = AfterCrash::StaysDown);
     let image = format!("--pin=pg-2={HUB}/patroni:dies");
     swarm.at("node-1").run(&["apply", "db", &image, "--ack"]).await.exit(0);

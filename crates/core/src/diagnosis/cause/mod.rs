@@ -22,11 +22,11 @@ pub use symptom::{Symptom, short_error};
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
 use super::next_step::step;
-use crate::diagnosis::{Diagnosis, SuspectKind};
+use crate::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
 use crate::swarm::postmortem::{Postmortem, Topic};
-use crate::swarm::{HealthState, Node, Service, Task};
+use crate::swarm::{GroupKey, HealthState, Node, Service, Task};
 use crate::text::command::Command;
 use crate::text::name_list::{counted, join_names};
 use crate::world::World;
@@ -76,12 +76,29 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
         let mended = worded.iter().find(|worded| !is_by_deploy || worded.suspect.kind == SuspectKind::Deploy);
         diagnosis.next = mended.map(|worded| worded.next.clone());
     }
+    diagnosis.next = diagnosis.next.map(|next| for_member(world, service, next));
     if world.has_recovered_in_pause(service) {
         let text = "its new tasks work now, so finish the update";
         diagnosis.next = Some(step(text, Command::FinishUpdate(service.name.clone())));
     }
     diagnosis.suspects = worded.into_iter().map(|worded| worded.suspect).collect();
     Some(diagnosis)
+}
+
+/// Corrects the next step for a member of a database. Its tasks may run while its server does not, so no failure points to a deploy.
+/// And members that fail together go back together, in their order.
+fn for_member(world: &World, service: &Service, next: NextStep) -> NextStep {
+    let all = || Command::rollback(&GroupKey::of(service).to_string());
+    let has_new_image = service.rollback().is_none()
+        && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
+    let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
+    match &next.command {
+        Some(Command::Rollback(name, _)) if *name == service.name && world.has_troubled_peer(service) => {
+            step("roll its cluster back", all())
+        }
+        Some(Command::Logs(_)) if has_new_image && is_broken() => step("if that began with its image, go back", all()),
+        _ => next,
+    }
 }
 
 /// Says what speaks against the last deploy of a service as the cause of its trouble. That the trouble is older says nothing

@@ -198,7 +198,7 @@ fn unguarded_primary(
     if !one.stops_member() || step.via().is_some() || step.guards(&one.service.id) || !exposure.runs() {
         return None;
     }
-    let followers = exposure.followers(draft.managed);
+    let followers = exposure.followers();
     let goes_too =
         |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
     // `roles-unknown` speaks of an update of several members, and who stops all of them expects no writes.

@@ -9,7 +9,6 @@ use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{GroupKind, MemberRole, ROLE, Service};
 use crate::text::command::Flag;
 use crate::text::join_names;
-use crate::world::exposure::Exposure;
 
 /// Adds a finding if the plan restarts several members of a database.
 pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -21,10 +20,7 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             places.iter().map(|at| &draft.steps[*at]).filter_map(|step| Some((step, input.service(step)?))).collect();
         if input.group.kind != GroupKind::Database {
             draft.findings.extend(unwatched_members(input, &members));
-        } else if members
-            .iter()
-            .any(|(_, member)| Exposure::of(input.world, member).role(draft.managed) == MemberRole::Unknown)
-        {
+        } else if members.iter().any(|(_, member)| MemberRole::of(member) == MemberRole::Unknown) {
             let finding = input.finding(Severity::Info, Code::RolesUnknown, "the primary instance is not known");
             let label = format!("set the service label `{ROLE}` to `primary` or `replica`");
             let hint = "move the primary to the end (" + Flag::Order + format!("), or {label}");

@@ -87,8 +87,8 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         }
         _ => None,
     };
-    let mut query = match input.world.database_query(input.group, Effort::Plan, input.facts) {
-        Some(query) if is_database => query,
+    let mut query = match input.world.control_plane_query(input.group, Effort::Plan, input.facts) {
+        Some(query) => query,
         _ if named.is_none() => return Ok(()),
         _ => {
             let why = if is_database { "no control plane is known" } else { "it is not a pgEdge database" };
@@ -101,8 +101,8 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     *spec_file = if named.is_some() { input.options.spec_file.clone().or(of_setting) } else { None };
     let (service, spec_file) = (service.clone(), spec_file.clone());
     let managed = match draft.report(input, query) {
-        Some(DatabaseReport::Managed(managed)) => managed,
-        Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, direct())),
+        Some(DatabaseReport::Managed(Ok(managed))) => managed,
+        Some(DatabaseReport::Managed(Err(why))) if named.is_some() => return Err(Problem::new(why, direct())),
         _ => return Ok(()),
     };
     draft.managed = Some(managed);

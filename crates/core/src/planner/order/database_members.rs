@@ -5,25 +5,20 @@ use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, GroupKind, MemberRole, Service};
 use crate::world::exposure::Exposure;
 
-/// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
-/// operator ordered are moved to the front.
+/// Sorts the steps: the members of a database by the label of their role, the primary last; then the services that the operator
+/// ordered are moved to the front.
 pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if draft.is_delegated() {
         return;
     }
-    let managed = draft.managed;
-    let role = |step: &Step| {
-        input.service(step).map_or(MemberRole::Unknown, |service| Exposure::of(input.world, service).role(managed))
-    };
     if input.group.kind == GroupKind::Database {
-        draft.steps.sort_by_cached_key(|step| (step.member.clone(), role(step), step.hosts.clone(), step.name.clone()));
-    } else {
-        // The members change places with each other; all other services keep theirs.
-        for places in databases(input, draft, |_| true) {
-            let mut members: Vec<Step> = places.iter().map(|at| draft.steps[*at].clone()).collect();
-            members.sort_by_key(role);
-            places.into_iter().zip(members).for_each(|(at, step)| draft.steps[at] = step);
-        }
+        draft.steps.sort_by_cached_key(|step| (step.member.clone(), step.hosts.clone(), step.name.clone()));
+    }
+    // The members change places with each other; all other services keep theirs.
+    for places in databases(input, draft, |_| true) {
+        let mut members: Vec<Step> = places.iter().map(|at| draft.steps[*at].clone()).collect();
+        members.sort_by_key(|step| input.service(step).map_or(MemberRole::Unknown, MemberRole::of));
+        places.into_iter().zip(members).for_each(|(at, step)| draft.steps[at] = step);
     }
     let order = &input.options.order;
     if !order.is_empty() {

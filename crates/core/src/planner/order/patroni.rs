@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use super::patroni_start::{FIND_LAST_LEADER, STALE_START};
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{PlanKind, PlannedGate, Step};
 use crate::planner::interruptions::interruptions;
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::databases::patroni::{
-    Doubt, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Source, Survey, Way, doubts,
+    Doubt, Member, MemberRule, MemberService, MemberState, PatroniCluster, PlannedRole, Source, Survey, Way, doubts,
     members_at_any_scale,
 };
-use crate::swarm::databases::{DatabaseReport, Effort, Respondent, Situation};
+use crate::swarm::databases::{DatabaseReport, Effort, Situation};
 use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, member_of};
 use crate::text::command::Flag;
@@ -30,9 +31,8 @@ pub(crate) fn survey<'a>(
     draft: &mut Draft<'_>,
     group: &GroupKey,
     is_chosen: impl Fn(&MemberService) -> bool,
-) -> Option<(&'a Survey, Vec<MemberService>)> {
-    let query = input.world.database_query(group, Effort::Plan, input.facts)?;
-    let Respondent::Patroni(services) = query.to.clone() else { return None };
+) -> Option<(Survey, &'a [MemberService])> {
+    let (query, services) = (input.world.patroni_query(group, Effort::Plan)?, input.world.patroni_members(group));
     services.iter().find(|service| is_chosen(service))?;
     match draft.report(input, query)? {
         DatabaseReport::Silent(why) => {
@@ -40,7 +40,7 @@ pub(crate) fn survey<'a>(
             draft.findings.push(input.finding(Severity::Error, Code::PatroniUnreachable, message).hint("plan again"));
             None
         }
-        report => Some((report.survey()?, services)),
+        report => Some((report.survey()?.clone(), services)),
     }
 }
 
@@ -71,11 +71,25 @@ pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             }
             let services: Vec<_> =
                 services.iter().filter(|member| cluster.member(&member.id).is_some()).cloned().collect();
-            guard_cluster(input, draft, survey, cluster, &services, members);
+            guard_cluster(input, draft, &survey, cluster, &services, members);
         }
     }
-    // The members change places with each other, whatever order the operator chose.
-    draft.sort_among(|step| Some(place(input.kind, step.members().next().filter(|_| step.node().is_none())?.role)));
+    sort_members(input, draft);
+}
+
+/// Lets the members change places with each other, whatever order the operator chose. A db node is finished before the next one
+/// begins, and a broken one goes first.
+fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    fn rule(step: &Step) -> Option<&MemberRule> {
+        step.members().next().filter(|_| step.node().is_none())
+    }
+    let rules: Vec<MemberRule> = draft.steps.iter().filter_map(rule).cloned().collect();
+    draft.sort_among(|step| {
+        let own = rule(step)?;
+        let is_peer = |other: &MemberRule| other.db_node() == own.db_node();
+        let works = rules.iter().filter(|other| is_peer(other)).all(|peer| peer.role >= PlannedRole::Replica);
+        Some((works, rules.iter().position(is_peer), place(input.kind, own.role)))
+    });
 }
 
 /// Returns whether the members that the plan stops do not start again.
@@ -98,6 +112,7 @@ fn guard_cluster(
     let is_drain = stops_for_good(input);
     let is_stopped = |member: &MemberService| {
         member.is_certain
+            && member.db_node == cluster.db_node
             && input.world.services.get(&member.id).is_some_and(|service| service.mode == ServiceMode::Replicated(0))
     };
     let at_zero = members_at_any_scale(input.members()).into_iter().filter(is_stopped).count();
@@ -135,12 +150,40 @@ fn guard_cluster(
         rule.allows_no_dcs = input.allows(Code::DcsDown);
         super::add_member_gate(&mut draft.steps[one.at], [PlannedGate::Patroni(rule)]);
     }
+    draft.findings.extend(stale_start(input, draft, cluster, &members));
     let has_primary = members.iter().any(|taken| PlannedRole::of(cluster, taken.member) >= PlannedRole::Unknown);
     if !members.is_empty() && (!is_drain || has_primary) {
         let names: Vec<&str> = members.iter().map(|taken| taken.member.title.as_str()).collect();
         let is_all = members.len() == services.len();
         draft.findings.push(rule_in_words(input, draft, survey, silence, join_names(&names, NAMED), is_all));
     }
+}
+
+/// Warns if the restart of these members may let one lead that lacks rows.
+fn stale_start(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    cluster: &PatroniCluster,
+    members: &[Stopped<'_>],
+) -> Option<Finding> {
+    if stops_for_good(input) || members.is_empty() || cluster.members.len() < 2 || cluster.leader().is_some() {
+        return None;
+    }
+    let is_down = cluster.is_leaderless || cluster.members.iter().all(|member| member.state == MemberState::Down);
+    let (message, hint) = match cluster.last_primary() {
+        Some(last) if members.iter().any(|taken| taken.member == last) => return None,
+        Some(last) => (format!("{} led last, and is not in this plan", last.title), "repair that member first"),
+        None if is_down => ("which member led last is not known".to_owned(), FIND_LAST_LEADER),
+        None => return None,
+    };
+    let names: Vec<&str> = members.iter().map(|taken| taken.member.title.as_str()).collect();
+    let finding = Finding::new(
+        Severity::Warning,
+        Code::StaleStart,
+        join_names(&names, NAMED),
+        format!("{message}: {STALE_START}"),
+    );
+    Some(finding.hint(hint).on(members.iter().map(|taken| draft.steps[taken.at].name.clone())))
 }
 
 /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
@@ -188,7 +231,12 @@ fn foresee(
         }
         _ => return,
     };
-    draft.findings.push(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"));
+    draft.findings.push(if cluster.db_node.is_some() && cluster.members.len() == 1 && rule.stopped == 0 {
+        // pgEdge is made for that: its other db nodes take writes.
+        about(Severity::Info, Code::WritesStop, "its db node has no replica, and is down meanwhile")
+    } else {
+        about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time")
+    });
 }
 
 fn rule_in_words(

@@ -14,6 +14,10 @@ use crate::swarm::databases::patroni::{MemberService, PlannedRole, members_at_an
 use crate::text::{clean, join_names, quoted};
 use crate::world::exposure::{Ballot, Exposure};
 
+pub(super) const STALE_START: &str = "the first member that starts is promoted, and the rows that it lacks are lost";
+pub(super) const FIND_LAST_LEADER: &str =
+    "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
+
 /// A step that a change has begun.
 #[derive(Clone, Copy)]
 struct Taken<'a> {
@@ -95,13 +99,11 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
     let has_step = |member: &&MemberService| draft.steps.iter().any(|step| is_started(step, &member.id));
     let started: Vec<&MemberService> = cluster.iter().copied().filter(has_step).collect();
     let last = last.and_then(|last| Some((*cluster.iter().find(|member| member.id == last.service)?, last.doubt)));
-    let harm = "the first member that starts is promoted, and the rows that it lacks are lost";
-    let find_out = "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
     let warning = match last {
-        None => Some((format!("which member led last is not known: {harm}"), find_out.to_owned())),
+        None => Some((format!("which member led last is not known: {STALE_START}"), FIND_LAST_LEADER.to_owned())),
         Some((leader, _)) if !started.contains(&leader) => {
             let hint = format!("start it too: add `{}`", quoted(&format!("{}=start", leader.name)));
-            Some((format!("{} led last, and does not start: {harm}", clean(&leader.member)), hint))
+            Some((format!("{} led last, and does not start: {STALE_START}", clean(&leader.member)), hint))
         }
         Some((leader, doubt)) => {
             let leader = MemberService { is_certain: true, ..leader.clone() };
@@ -117,7 +119,10 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
                 started.iter().any(|member| step.is_on(&member.id)).then(|| !step.is_on(&leader.id))
             });
             doubt.map(|doubt| {
-                (format!("{} likely led last, but {doubt}; {harm}", clean(&leader.member)), find_out.to_owned())
+                (
+                    format!("{} likely led last, but {doubt}; {STALE_START}", clean(&leader.member)),
+                    FIND_LAST_LEADER.to_owned(),
+                )
             })
         }
     };
@@ -153,6 +158,8 @@ fn cluster_of<'m>(id: &ServiceId, candidates: &'m [MemberService], taken: &[Take
         (Some(of_one), Some(own)) => of_one == own,
         (of_one, _) => of_one.is_some() || member.is_certain,
     };
-    let cluster: Vec<&MemberService> = candidates.iter().filter(is_with_it).collect();
+    let db_node = candidates.iter().find(|member| member.id == *id).and_then(|member| member.db_node.as_ref());
+    let alike = candidates.iter().filter(|member| member.db_node.as_ref() == db_node);
+    let cluster: Vec<&MemberService> = alike.filter(is_with_it).collect();
     if cluster.iter().any(|member| member.id == *id) { cluster } else { Vec::new() }
 }

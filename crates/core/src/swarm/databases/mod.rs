@@ -1,5 +1,5 @@
-//! What databases say about themselves, beyond their tasks: Patroni about a stack, pgEdge's control plane about its databases, and
-//! any other cluster by a command in a label.
+//! What databases say about themselves, beyond their tasks: Patroni about its clusters, pgEdge's control plane about its databases,
+//! and any other cluster by a command in a label.
 
 pub mod control_plane;
 pub mod labelled;
@@ -49,9 +49,10 @@ pub enum Respondent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DatabaseReport {
     Patroni(Survey),
-    Managed(Box<ManagedDatabase>),
-    /// Why nothing is known.
+    /// Why nothing is known of Patroni.
     Silent(String),
+    /// The control plane's answer, or why there is none.
+    Managed(Result<Box<ManagedDatabase>, String>),
 }
 
 impl DatabaseReport {
@@ -60,7 +61,7 @@ impl DatabaseReport {
     }
 
     pub fn managed(&self) -> Option<&ManagedDatabase> {
-        if let Self::Managed(managed) = self { Some(managed) } else { None }
+        if let Self::Managed(Ok(managed)) = self { Some(managed) } else { None }
     }
 }
 

@@ -8,11 +8,10 @@ use std::collections::BTreeSet;
 pub(crate) use majority::{Ballot, Voters};
 
 use super::World;
-use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use crate::swarm::{
-    Database, GroupKey, MOUNTS, MemberRole, Node, Service, ServiceMode, admits, member_of, tasks_by_slot,
+    Database, GroupKey, MOUNTS, MemberRole, Node, Service, ServiceMode, admits, is_postgres, member_of, tasks_by_slot,
 };
 use crate::timeline::limits::SETTLED;
 use crate::timeline::{Run, RunState};
@@ -59,11 +58,12 @@ impl<'a> Exposure<'a> {
         })
     }
 
-    /// Returns the other services of its group that may be members of its database.
+    /// Returns the other services of its group that may be members of its database, or of its db node.
     pub(crate) fn peers(self) -> impl Iterator<Item = &'a Service> {
         let own = Database::server(self.service);
         let is_peer = move |other: &&Service| {
             other.id != self.service.id
+                && (!is_postgres(other) || member_of(other) == member_of(self.service))
                 && own.zip(Database::server(other)).is_some_and(|(own, other)| own.is_same_product(&other))
         };
         cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
@@ -141,24 +141,10 @@ impl<'a> Exposure<'a> {
         self.world.candidates(self.service).len() > 1
     }
 
-    /// Returns its role by the control plane, else by its label. Patroni's roles are read at each step instead.
-    pub(crate) fn role(self, managed: Option<&ManagedDatabase>) -> MemberRole {
-        let instance = managed.and_then(|managed| managed.instance(self.service));
-        let role = MemberRole::named(instance.map(|instance| instance.role.as_str()));
-        if role == MemberRole::Unknown { MemberRole::of(self.service) } else { role }
-    }
-
-    /// Returns the replicas of a primary; none of any other service.
-    pub(crate) fn followers(self, managed: Option<&ManagedDatabase>) -> Vec<&'a Service> {
-        if self.role(managed) != MemberRole::Primary {
-            return Vec::new();
-        }
-        let is_same_db_node =
-            |peer: &Service| !crate::swarm::is_postgres(peer) || member_of(peer) == member_of(self.service);
-        let follows = |peer: &&Service| {
-            is_same_db_node(peer) && Exposure::of(self.world, peer).role(managed) != MemberRole::Primary
-        };
-        self.peers().filter(follows).collect()
+    /// Returns the replicas of a primary, by their labels; none of any other service. Patroni's roles are read at each step instead.
+    pub(crate) fn followers(self) -> Vec<&'a Service> {
+        let is_primary = |service: &Service| MemberRole::of(service) == MemberRole::Primary;
+        self.peers().filter(|peer| is_primary(self.service) && !is_primary(peer)).collect()
     }
 
     /// Returns whether its tasks can be moved unasked: nothing is at stake, and nothing is mounted that might be.

@@ -58,14 +58,18 @@ const STARTERS: [&str; 7] = ["-c", "-ec", "-ce", "exec", "&&", "&", "docker-entr
 pub(super) fn read(spec: &Value) -> CommandSigns {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let texts = |path| list(container, path).iter().filter_map(Value::as_str);
-    let is_local_port = |word: &str| ["localhost:8008", "127.0.0.1:8008"].iter().any(|port| word.contains(port));
-    let asks_it = |word: &str| {
-        is_local_port(word) && ["/health", "/liveness", "/readiness", "/patroni"].iter().any(|path| word.contains(path))
-    };
     CommandSigns {
-        asks_patroni: texts("/Healthcheck/Test").flat_map(str::split_whitespace).any(asks_it),
+        health_port: texts("/Healthcheck/Test").flat_map(str::split_whitespace).find_map(patroni_port),
         ..of_command(&texts("/Command").chain(texts("/Args")).collect::<Vec<_>>())
     }
+}
+
+/// Returns the port of a local address that has a path of Patroni's.
+fn patroni_port(word: &str) -> Option<u16> {
+    let (_, rest) = ["localhost:", "127.0.0.1:"].iter().find_map(|host| word.split_once(host))?;
+    let (port, path) = rest.split_once('/')?;
+    ["health", "liveness", "readiness", "patroni"].iter().find(|known| path.starts_with(**known))?;
+    port.parse().ok()
 }
 
 fn file_name(word: &str) -> &str {
@@ -86,7 +90,7 @@ fn of_command(texts: &[&str]) -> CommandSigns {
     CommandSigns {
         program: clean(file_name(first)),
         starts_patroni: has(&["patroni"]),
-        asks_patroni: false,
+        health_port: None,
         dumps: has(&DUMPS),
         starts_app_server: programs.clone().any(|word| APP_SERVERS.contains(&file_name(word))),
         // An entrypoint hands options to its server.

@@ -19,6 +19,10 @@ pub enum Behaviour {
     HealthyAfter(Nanos),
     /// Runs and is healthy, and never streams as a replica of Patroni, or joins another cluster.
     NoStream,
+    /// Runs and is healthy, and PostgreSQL does not start under its Patroni.
+    NoServer,
+    /// Works, but no other db node of pgEdge gets its writes.
+    NoReplication,
     /// Runs and is healthy. As Patroni's primary its server crashes so long after the promotion; any other cluster it leaves so
     /// long after its start.
     WorksFor(Nanos),
@@ -45,7 +49,8 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `memory:MIB[:MIB_PER_SECOND]`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `no-stream`, `works-for:SECONDS`, `answers:STATUS`, `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
+    /// `healthy-after:SECONDS`, `no-stream`, `no-server`, `no-replication`, `works-for:SECONDS`, `answers:STATUS`,
+    /// `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;
@@ -66,6 +71,8 @@ impl Behaviour {
                 growth: words.next().unwrap_or("0").parse().ok()?,
             },
             "no-stream" => Self::NoStream,
+            "no-server" => Self::NoServer,
+            "no-replication" => Self::NoReplication,
             "works-for" => Self::WorksFor(nanos(number()??)?),
             "no-layer" => Self::NoLayer,
             "answers" => Self::Answers(text.split_once(':')?.1.parse().ok()?),

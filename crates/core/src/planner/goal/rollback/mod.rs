@@ -35,6 +35,7 @@ use crate::planner::goal::rollback::targets::{default_targets, is_spared};
 use crate::planner::order::patroni::survey;
 use crate::planner::{Draft, Inputs, about, check};
 use crate::reference::{ImageRef, same};
+use crate::swarm::databases::patroni::{MemberService, Survey};
 use crate::swarm::{Database, STACK_IMAGE, Service, member_of};
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -80,7 +81,11 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         return;
     }
     // Members that do not stream count as failing.
-    survey(input, draft, input.group, |service| scope.names(&service.member, &service.name));
+    let is_named =
+        |service: &MemberService| scope.names(service.db_node.as_ref().unwrap_or(&service.member), &service.name);
+    let found = survey(input, draft, input.group, is_named).filter(|_| to.is_none());
+    let wider = found.and_then(|(survey, _)| with_last_primaries(input, draft, scope, &survey));
+    let scope = wider.as_ref().unwrap_or(scope);
     if to.is_none() {
         want_causes(input, draft, scope);
         // What ran before a healthy service's present revision may be what Docker took out.
@@ -149,6 +154,22 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         ways.retain(|(service, _)| service.id != step.service);
     }
     pins_back(input, draft, &ways);
+}
+
+/// Returns the scope with the last primaries of its clusters, if those fail too: a replica that came back alone would be promoted.
+fn with_last_primaries(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, survey: &Survey) -> Option<Scope> {
+    let mut added = Vec::new();
+    for cluster in survey.clusters.iter().filter(|cluster| cluster.primary().is_none()) {
+        let last = cluster.last_primary().and_then(|member| input.world.services.get(member.service.as_ref()?));
+        let is_chosen = input.members_in(scope).any(|service| cluster.member(&service.id).is_some());
+        added.extend(last.filter(|last| is_chosen && !scope.holds(last) && targets::has_way_back(input, last)));
+    }
+    for last in &added {
+        let message = "it led last, and has the newest rows: it goes back too, and first";
+        draft.findings.push(about(last, Severity::Info, Code::MemberOrder, message));
+    }
+    added.first()?;
+    Some(Scope::Services(input.members_in(scope).chain(added).map(|service| service.name.clone()).collect()))
 }
 
 /// Returns whether a service is a job that nobody asked for by its name, and says that it stays.

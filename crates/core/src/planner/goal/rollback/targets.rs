@@ -15,7 +15,7 @@ use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
 use crate::planner::check::planned_update::one_shot;
 use crate::planner::goal::rollback::named_targets::before_change;
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{ChangeId, Database, GroupKey, GroupKind, HealthState, Service, member_of};
+use crate::swarm::{ChangeId, Database, GroupKey, GroupKind, HealthState, Service, is_postgres, member_of};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::join_names;
@@ -199,7 +199,9 @@ fn of_failing_or_newest(
         if is_whole_stack(input, scope) && !services.iter().any(|service| has_own_trouble(world, service)) {
             return before_newest_deploy(input, draft, dead_ends);
         }
-        return immediately_before(input, draft, scope, services, dead_ends);
+        let mut ways = immediately_before(input, draft, scope, services.clone(), dead_ends);
+        add_db_nodes(input, draft, &services, &mut ways);
+        return ways;
     }
     if draft.wants.is_empty() {
         dead_ends.append(&mut rolled_back);
@@ -214,6 +216,17 @@ fn of_failing_or_newest(
     }
     add_same_deploy(input, draft, &healthy, &mut ways);
     ways
+}
+
+/// Adds the instances of a db node that have what another one of it goes back from.
+fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service], ways: &mut Targets) {
+    for service in services.iter().filter(|service| is_postgres(service)) {
+        let mut peers = ways.clone();
+        peers.retain(|(other, _)| member_of(other) == member_of(service));
+        if peers.iter().all(|(other, _)| other.id != service.id) {
+            ways.extend(with_its_database(input, draft, service, &peers).map(|way| (service.clone(), way)));
+        }
+    }
 }
 
 /// Names the services that changed together with those that go back, and adds them if the operator wants that.
@@ -316,6 +329,7 @@ fn with_its_database(
     let cluster = world.survey(group).and_then(|survey| survey.find(&service.id)).map(|(cluster, _)| cluster);
     for (other, way) in failing {
         let is_peer = match (cluster, Database::of(service).zip(Database::of(other))) {
+            _ if is_postgres(service) && is_postgres(other) => true,
             (Some(cluster), _) => cluster.member(&other.id).is_some(),
             (None, Some((own, its))) => {
                 own.is_labelled()

@@ -91,6 +91,10 @@ impl Seen {
         self.reply.as_ref()?.scope()
     }
 
+    fn cluster(&self) -> Option<&str> {
+        self.service.db_node.as_deref().filter(|_| self.runs_patroni()).or_else(|| self.scope())
+    }
+
     /// Returns whether it is a member, whatever a cluster lists.
     pub fn runs_patroni(&self) -> bool {
         self.service.is_certain || self.scope().is_some() || !self.log.is_empty()
@@ -115,10 +119,11 @@ impl Seen {
     }
 }
 
-/// Sorts what was seen into clusters. A silent member belongs to the cluster that lists it, else to that with the most similar name.
+/// Sorts what was seen into clusters, by db node or else by scope. Any other silent member belongs to the cluster that lists it, else
+/// to that with the most similar name.
 pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
-    let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.scope()?, seen))));
-    for one in seen.iter().filter(|seen| seen.scope().is_none()) {
+    let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.cluster()?, seen))));
+    for one in seen.iter().filter(|seen| seen.cluster().is_none()) {
         let lists = |peer: &&Seen| {
             let mut listed = peer.reply.iter().flat_map(|reply| entries(&reply.cluster["members"]));
             listed.any(|entry| one.is_listed_as(entry))
@@ -172,6 +177,7 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     let newest_line = lines().max_by_key(|line| line.at).filter(|_| !has_answered);
     PatroniCluster {
         scope: replies().find_map(Reply::scope).map(clean).unwrap_or_default(),
+        db_node: peers.iter().find_map(|seen| seen.service.db_node.clone()),
         has_answered,
         is_leaderless: !has_leader && (!listed.is_empty() || lines().any(|line| line.leads.is_none())),
         is_paused: replies().any(|reply| reply.patroni["pause"] == true)
@@ -283,6 +289,7 @@ mod tests {
             id: format!("id{number}").into(),
             name: format!("db_pg{number}"),
             member: format!("pg{number}"),
+            db_node: None,
             is_certain: true,
             published: None,
             access: Access::default(),

@@ -3,21 +3,26 @@
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::safety_labels::PATRONI_LABEL;
-use crate::swarm::{DATABASE, Database, Service, ServiceId, ServiceMode, member_of};
+use crate::swarm::{DATABASE, Database, STACK, Service, ServiceId, ServiceMode, is_postgres, member_of};
 use crate::text::clean;
 
 /// What else Patroni's own image runs in a stack.
 const OTHER_PROGRAMS: [&str; 4] = ["etcd", "haproxy", "pgbouncer", "confd"];
 /// Variables that only a member needs.
 const MEMBER_VARIABLES: [&str; 2] = ["PATRONI_NAME", "PATRONI_POSTGRESQL_DATA_DIR"];
+/// The port of the REST API in an instance of pgEdge.
+const PGEDGE_PORT: u16 = 8888;
 
 /// A service with one task that may be a member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MemberService {
     pub id: ServiceId,
     pub name: String,
-    /// Its name within the stack.
+    /// Its name within the stack or the database.
     pub member: String,
+    /// Set for an instance of pgEdge: each db node is a cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub db_node: Option<String>,
     /// Set if it counts as a member even while it shows no sign of Patroni.
     #[serde(rename = "certain")]
     pub is_certain: bool,
@@ -80,11 +85,13 @@ pub(crate) enum Doubt {
 /// Returns whether a service deserves a closer look; this is asked of thousands.
 pub(crate) fn may_be_member(service: &Service) -> bool {
     let names = ["patroni", "spilo", "postgres"];
-    service.label(DATABASE).is_none()
-        && (service.safety_label(PATRONI_LABEL).is_some()
-            || service.names.command.starts_patroni
-            || !service.storage.is_empty()
-            || names.iter().any(|name| service.image().contains(name)))
+    if service.label(DATABASE).is_some() {
+        return is_postgres(service);
+    }
+    service.safety_label(PATRONI_LABEL).is_some()
+        || service.names.command.starts_patroni
+        || !service.storage.is_empty()
+        || names.iter().any(|name| service.image().contains(name))
 }
 
 /// Returns whether a service certainly runs Patroni; `None` if it does not.
@@ -96,6 +103,9 @@ fn certainty(service: &Service) -> Option<bool> {
     if let Some(label) = service.safety_label(PATRONI_LABEL) {
         return (Access::read(label) != Ok(None)).then_some(true);
     }
+    if is_postgres(service) {
+        return command.health_port.map(|_| true).or(command.starts_patroni.then_some(false));
+    }
     let is_named = variables.iter().any(|name| MEMBER_VARIABLES.contains(&name));
     let is_postgresql = || Database::of(service).is_some_and(|database| database.is("PostgreSQL"));
     if OTHER_PROGRAMS.contains(&command.program.as_str()) || !(is_named || command.starts_patroni || is_postgresql()) {
@@ -106,7 +116,23 @@ fn certainty(service: &Service) -> Option<bool> {
         || variables.iter().any(|name| name.starts_with("PATRONI_") || name.starts_with("SPILO_"))
         || published(service, Access::default().port).is_some();
     // With a command of its own, such an image may make a backup.
-    Some(command.starts_patroni || command.asks_patroni || (has_sign && !service.own_command))
+    let asks_patroni = command.health_port == Some(Access::default().port);
+    Some(command.starts_patroni || asks_patroni || (has_sign && !service.own_command))
+}
+
+/// Returns the access of a member without a label.
+fn usual_access(service: &Service) -> Access {
+    if !is_postgres(service) {
+        return Access::default();
+    }
+    Access { port: service.names.command.health_port.unwrap_or(PGEDGE_PORT), ..Access::default() }
+}
+
+/// Returns what tells a member from the others. The instances of a db node share its name.
+fn title(service: &Service) -> String {
+    let (Some(database), true) = (service.label(DATABASE), is_postgres(service)) else { return member_of(service) };
+    let prefixes = [format!("postgres-{database}-"), format!("{}_", service.label(STACK).unwrap_or_default())];
+    prefixes.iter().find_map(|prefix| service.name.strip_prefix(prefix)).unwrap_or(&service.name).to_owned()
 }
 
 fn published(service: &Service, port: u16) -> Option<u16> {
@@ -132,13 +158,14 @@ pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Servic
     }
     let own = |service: &Service| Access::read(service.safety_label(PATRONI_LABEL)?).ok()?;
     // One label serves all members that have none.
-    let shared = found.iter().find_map(|(service, _)| own(service)).unwrap_or_default();
+    let shared = found.iter().find_map(|(service, _)| own(service));
     let member = |(service, is_certain): &(&Service, bool)| {
-        let access = own(service).unwrap_or_else(|| shared.clone());
+        let access = own(service).or_else(|| shared.clone()).unwrap_or_else(|| usual_access(service));
         MemberService {
             id: service.id.clone(),
             name: service.name.clone(),
-            member: member_of(service),
+            member: title(service),
+            db_node: is_postgres(service).then(|| member_of(service)),
             is_certain: *is_certain,
             published: published(service, access.port),
             access,

@@ -42,6 +42,13 @@ pub struct MemberRule {
     pub stopped: usize,
 }
 
+impl MemberRule {
+    /// Returns its db node, if it is an instance of pgEdge.
+    pub(crate) fn db_node(&self) -> Option<&str> {
+        self.cluster.first()?.db_node.as_deref()
+    }
+}
+
 /// The role of a member, in the order in which members are taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
@@ -123,6 +130,11 @@ impl Member {
 }
 
 impl PatroniCluster {
+    /// Returns the member with the newest rows, while nobody takes writes.
+    pub(crate) fn last_primary(&self) -> Option<&Member> {
+        self.members.iter().find(|member| PlannedRole::of(self, member) == PlannedRole::LastPrimary)
+    }
+
     /// Decides whether the member of a rule may be stopped now.
     pub fn way(&self, rule: &MemberRule, now: &Situation) -> Way {
         let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
@@ -197,7 +209,7 @@ impl PatroniCluster {
                 "fix that first: "
                     + Command::Logs("SERVICE".to_owned())
                     + " shows the logs, "
-                    + Command::rollback("SERVICE")
+                    + Command::rollback("GROUP")
                     + " goes back"
             },
             |member| self.reinit(member).into(),

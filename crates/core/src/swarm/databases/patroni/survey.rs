@@ -41,6 +41,8 @@ impl Source {
 pub struct PatroniCluster {
     /// Empty if no member answered.
     pub scope: String,
+    /// Set if it is a part of a pgEdge database.
+    pub db_node: Option<String>,
     /// Set if a member answered; otherwise the logs are all that is known.
     pub has_answered: bool,
     /// Set if it is known that nobody holds the leader's lock.
