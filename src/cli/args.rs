@@ -126,7 +126,7 @@ fn real_file(text: &str) -> Result<PathBuf, &'static str> {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
-    /// Pin a service, or a node of a database, to an image; without MEMBER the whole database or the single service; can be repeated
+    /// Pin a service, or a node of a database, to an image; without MEMBER, or with `.`, the whole database, a stack's cluster or the single service; can be repeated
     #[arg(long = "pin", value_name = "[MEMBER=]REF", value_parser = not_blank)]
     pub pin: Vec<String>,
     /// Clear the pin of a service; `.` clears the group's own pin; can be repeated
@@ -152,6 +152,7 @@ pub struct PinArgs {
     pub update: Option<UpdateLevel>,
     /// Leave this service out of the update; can be repeated
     #[arg(long, value_name = "SERVICE", requires = "update", value_delimiter = ',')]
+    #[arg(conflicts_with_all = ["pin", "unpin", "pins", "drift"])]
     pub skip: Vec<String>,
 }
 

@@ -215,6 +215,7 @@ fn databases(data: &[u8]) {
         database: &value["database"],
         tasks: &value["tasks"],
         hosts: &value["hosts"],
+        services: &[],
     };
     if let Ok(managed) = ManagedDatabase::read(answers, Some(Ok(value["file"].clone())), at) {
         let posted = DatabaseSpec::of(&value["database"]).unwrap().request(&managed.layout);

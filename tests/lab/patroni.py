@@ -87,6 +87,10 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
             member["ports"] = [{"target": 8008, "published": options.port, "mode": "host"}]
         if not options.no_health:
             member["healthcheck"] = {"test": "curl -sf localhost:8008/health", "interval": "5s", "timeout": "30s", "retries": 6, "start_period": "60s"}
+        if options.pgedge:
+            # pgEdge's check passes as long as Patroni lives.
+            member["healthcheck"] = {"test": "curl -Ssf http://localhost:8008/liveness", "interval": "5s", "timeout": "3s", "retries": 10}
+            member["deploy"]["labels"] = {"pgedge.component": "postgres", "pgedge.database.id": f"{stack}-db", "pgedge.node.name": "n1"}
         if options.password:
             member["secrets"] = ["rest"]
             member["deploy"]["labels"] = {"pinnace.patroni": f"secret={stack}_rest"}
@@ -141,6 +145,7 @@ def parser() -> argparse.ArgumentParser:
     line.add_argument("--away", action="store_true", help="no member on node-1, so that only a job reaches them from there")
     line.add_argument("--no-health", action="store_true", help="no health check")
     line.add_argument("--password", action="store_true", help="protect the REST API with a password from a secret")
+    line.add_argument("--pgedge", action="store_true", help="the db node n1 of the database STACK-db, with the health check of pgEdge")
     line.add_argument("--patroni-4", action="store_true")
     line.add_argument("--etcd", type=int, choices=[1, 3], default=1, help="the number of its members")
     line.add_argument("--env", action="append", default=[], help="LOOP_WAIT=SECONDS, SYNCHRONOUS=true or NOFAILOVER=true")

@@ -15,7 +15,7 @@ use crate::cluster::Cluster;
 use crate::logs::counting::{Counted, LogEnd, TaskLog};
 
 /// The lines that are asked for at first. They cover the span of most logs, and else show how many do.
-const FIRST_LINES: u32 = 200;
+const LINES_FOR_RATE: u32 = 200;
 /// The lines of a sample, of all tasks together.
 const SAMPLED_LINES: u32 = 200;
 /// What is asked for at first of a replaced task. Its span may be too quiet to prove anything.
@@ -48,7 +48,7 @@ impl Cluster {
         let end = if query.is_sample {
             log.sample(SAMPLED_LINES / u32::try_from(query.tasks.len()).unwrap_or(1)).boxed()
         } else {
-            log.span_before(self.docker.clock().now(), FIRST_LINES).boxed()
+            log.span_before(self.docker.clock().now(), LINES_FOR_RATE).boxed()
         };
         let LogEnd { parts, is_cut } = end.await?;
         let mut activity = Activity::default();

@@ -1,11 +1,12 @@
 //! The HTTP API of pgEdge's control plane, with its traps: an update replaces the whole spec, reading one drops secrets and
-//! rounds `memory`, a version before 0.10 ignores images, one before 0.11 loses omitted secrets, and cancelling is a GET.
+//! rounds `memory`, Azure's key is demanded each time, a version before 0.10 ignores images, one before 0.11 loses omitted secrets, and cancelling is a GET.
+
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
 use crate::http::HttpRequest;
-use crate::world::control_plane::{Task, label, of_node, version_of};
-use crate::world::model::Service;
+use crate::world::control_plane::{Task, of_node, version_of};
 use crate::world::time::rfc3339;
 use crate::world::{World, list};
 
@@ -33,10 +34,15 @@ pub fn answer(world: &mut World, asked: &HttpRequest) -> Option<(u16, Value)> {
                 .keys()
                 .map(|version| json!({ "postgres_version": version, "spock_version": "5" }))
                 .collect();
-            Ok(
-                json!({ "hosts": [{ "id": "host", "orchestrator": "swarm", "data_dir": "/data", "peer_addresses": ["host"], "client_addresses": ["host"],
-                "status": { "state": "healthy", "updated_at": rfc3339(world.now()), "components": {} }, "supported_pgedge_versions": versions }] }),
-            )
+            let parts = plane.databases.values().flat_map(|database| list(&database.spec["nodes"]));
+            let ids: BTreeSet<&str> =
+                parts.flat_map(|node| list(&node["host_ids"])).filter_map(Value::as_str).collect();
+            let host = |id: &str| {
+                let state = if plane.unreachable.iter().any(|host| host == id) { "unreachable" } else { "healthy" };
+                json!({ "id": id, "orchestrator": "swarm", "data_dir": "/data", "peer_addresses": [id], "client_addresses": [id],
+                    "status": { "state": state, "updated_at": rfc3339(world.now()), "components": {} }, "supported_pgedge_versions": versions })
+            };
+            Ok(json!({ "hosts": ids.into_iter().map(host).collect::<Value>() }))
         }
         ["v1", "databases", id, ref rest @ ..] if plane.databases.contains_key(id) => {
             world.note_running_versions(id);
@@ -62,12 +68,10 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
         ("GET", ["tasks", one]) => return Ok(task(id, find(one)?)),
         ("GET", ["tasks", one, "log"]) => return Ok(log(id, find(one)?, asked)),
         ("GET", ["tasks", one, "cancel"]) if find(one)?.status == "running" => {
-            if let Some(database) = world.database(id) {
-                database.state = "failed";
-                database.tasks.iter_mut().filter(|task| task.id == *one).for_each(|task| task.status = "canceled");
-            }
+            world.cancel_database_task(id);
             return Ok(task(id, &Task::clone(find(one)?)));
         }
+        ("POST", _) if asked.header("content-type").is_none() => return invalid("the request has no content type"),
         ("POST", []) => ("update", updated(world, &stored.spec, body["spec"].clone())?),
         ("POST", ["upgrade"]) => {
             let mut spec = stored.spec.clone();
@@ -94,6 +98,18 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
     }
     if !plane.is_at_least([0, 10]) {
         strip(&mut spec, &|key| key == "image");
+    }
+    let parts = || list(&spec["nodes"]).iter().chain([&spec]);
+    let lacks_key = |repository: &Value| repository["type"] == "azure" && repository["azure_key"].is_null();
+    if parts().flat_map(|part| list(&part["backup_config"]["repositories"])).any(lacks_key) {
+        return invalid("backup_config.repositories: azure_key is required for azure repositories");
+    }
+    // The real one waits five minutes for that.
+    if parts()
+        .flat_map(|node| list(&node["host_ids"]))
+        .any(|id| plane.unreachable.iter().any(|host| id == host.as_str()))
+    {
+        return Err((500, "server_error", "the validation timed out".to_owned()));
     }
     let keep = |new: &mut Value, old: &Value, key: &str| {
         if new[key].is_null() && !old[key].is_null() {
@@ -138,7 +154,7 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
 }
 
 fn is_secret(key: &str) -> bool {
-    ["password", "secret", "token", "api_key"].iter().any(|word| key.contains(word))
+    ["password", "secret", "token", "api_key", "azure_key"].iter().any(|word| key.contains(word))
 }
 
 /// Gives a config the stored secrets that it omits or leaves empty. Entries of lists are matched by name, else by position.
@@ -187,21 +203,19 @@ fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
     let stored = world.database(id).cloned().unwrap_or_default();
     let (mut spec, now, services) = (stored.spec, rfc3339(world.now()), world.database_services(id));
     strip(&mut spec, &is_secret);
-    if let Some(gibibytes) = spec["memory"].as_str().and_then(|size| size.strip_suffix("GiB")?.parse::<f64>().ok()) {
-        spec["memory"] = format!("{:.1} GB", gibibytes * 1.073_741_824).into();
+    let memory = spec["memory"].as_str().unwrap_or_default();
+    let gibibytes = memory.strip_suffix("GiB").and_then(|size| size.parse::<f64>().ok());
+    if let Some(bytes) = gibibytes.map(|size| size * 1_073_741_824.0).or(memory.parse().ok()) {
+        spec["memory"] = format!("{:.1}GB", bytes / 1e9).into();
     }
-    let instance = |service: &&Service| {
-        let node = label(service, "node.name")?;
-        let last = services.iter().rfind(|other| label(other, "node.name") == Some(node))?;
-        let role = if last.id == service.id { "primary" } else { "replica" };
-        let state = if world.is_up(service) { "available" } else { "unknown" };
-        let mut instance = json!({ "id": label(service, "instance.id")?, "host_id": "host", "node_name": node, "state": state, "created_at": now, "updated_at": now });
-        if world.is_up(service) {
-            instance["postgres"] = json!({ "role": role, "patroni_state": "running", "version": version_of(&service.spec.image).unwrap_or_default() });
+    let name_no_image = |part: &mut Value| {
+        if let Some(options) = part.pointer_mut("/orchestrator_opts/swarm").and_then(Value::as_object_mut) {
+            options.entry("image").or_insert_with(|| "".into());
         }
-        Some(instance)
     };
-    let instances: Vec<Value> = services.iter().filter_map(instance).collect();
+    name_no_image(&mut spec);
+    spec["nodes"].as_array_mut().into_iter().flatten().for_each(name_no_image);
+    let instances: Vec<Value> = services.iter().filter_map(|service| world.describe_instance(service, &spec)).collect();
     let follows = world.control_plane.as_ref().is_some_and(|plane| plane.is_at_least([0, 11]));
     let is_ill =
         follows && stored.state == "available" && instances.iter().any(|instance| instance["state"] != "available");
@@ -228,8 +242,14 @@ fn log(id: &str, task: &Task, asked: &HttpRequest) -> Value {
     let after = (1..=task.log.len()).find(|count| entry_id(*count) == asked.value("after_entry_id")).unwrap_or(0);
     // A limit keeps the newest entries.
     let first = after.max(task.log.len().saturating_sub(asked.value("limit").parse().unwrap_or(usize::MAX)));
-    let entries: Vec<Value> =
-        task.log[first..].iter().map(|(at, text)| json!({ "timestamp": rfc3339(*at), "message": text })).collect();
+    let entry = |(at, text, fields): &(_, String, Value)| {
+        let mut entry = json!({ "timestamp": rfc3339(*at), "message": text });
+        if fields.is_object() {
+            entry["fields"] = fields.clone();
+        }
+        entry
+    };
+    let entries: Vec<Value> = task.log[first..].iter().map(entry).collect();
     let mut log = json!({ "task_id": task.id, "scope": "database", "entity_id": id, "task_status": task.status, "entries": entries });
     if first < task.log.len() {
         log["last_entry_id"] = entry_id(task.log.len()).into();

@@ -7,7 +7,7 @@ use pinnace_core::pinning;
 use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::Scope;
 use pinnace_core::planner::check::members;
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::swarm::{GroupKey, GroupKind, is_postgres, member_of};
 use pinnace_core::text::name_list::first_names;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted;
@@ -53,13 +53,24 @@ pub async fn edited(
         }
         let taken =
             pinning::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
-        return Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() });
+        // What a spec leaves out, it clears in the control plane's spec too.
+        let instances = world.members(group).filter(|service| is_postgres(service));
+        let mut set: BTreeSet<_> = instances.map(|service| PinScope::Member(member_of(service))).collect();
+        set.insert(PinScope::Group);
+        let known = [&taken.text, &session.pins_in_force(world, group).await?].map(|text| pins::read(text).pins);
+        set.retain(|key| known.iter().all(|pins| !pins.contains_key(key)));
+        return Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, set });
     }
     let mut text = session.pins_in_force(world, group).await?;
     let mut changes = Vec::new();
     for pin in &edit.pin {
         let (member, image) = pin.split_once('=').map_or((None, pin.as_str()), |(member, image)| (Some(member), image));
-        let key = key(world, (group, scope), member)?;
+        let member = member.filter(|member| *member != ".");
+        let is_whole_stack = member.is_none() && *scope == Scope::Group && group.kind == GroupKind::Stack;
+        let keys = match is_whole_stack.then(|| pinning::cluster_keys(world, group, image.trim())).flatten() {
+            Some(keys) => keys,
+            None => vec![key(world, (group, scope), member)?],
+        };
         if image.trim().is_empty() {
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
             return Err(usage(format!("`--pin {pin}` names no image"), hint));
@@ -68,7 +79,8 @@ pub async fn edited(
         if without_logins(image) != image {
             return Err(usage(format!("`--pin {pin}` has a login"), "leave it out, and run `docker login` instead"));
         }
-        changes.push(PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) });
+        let change = |key| PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) };
+        changes.extend(keys.into_iter().map(change));
     }
     let in_force = pins::read(&text).pins;
     for member in &edit.unpin {

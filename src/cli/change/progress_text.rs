@@ -140,7 +140,10 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::WatchesLogs { text } => {
                 self.wait = (!text.is_empty()).then(|| Wait { text: text.clone(), since: event.at, is_told: true });
             }
-            ChangeEventKind::Tasks { .. } | ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => {
+            ChangeEventKind::Tasks { .. }
+            | ChangeEventKind::Unit { .. }
+            | ChangeEventKind::Phase { .. }
+            | ChangeEventKind::Noted { .. } => {
                 self.wait = None;
             }
             _ => {}
@@ -189,11 +192,17 @@ impl ProgressPrinter<'_> {
             }
             ChangeEventKind::WatchesLogs { text } if !text.is_empty() => text.clone(),
             ChangeEventKind::Repairs { unit, watch, .. } => self.about(*unit, &RepairWatch::describe(*watch)),
-            ChangeEventKind::Failed { unit, why, .. } => return vec![Tone::Bad.of("✖ ") + self.about(*unit, why)],
+            ChangeEventKind::Failed { unit, why, .. } => {
+                let log = progress.steps.get(*unit).into_iter().flat_map(|step| &step.log).filter(|_| !self.is_verbose);
+                let log = log.rev().take(1).map(|line| Tone::Quiet.of("control plane: ") + line);
+                return [Tone::Bad.of("✖ ") + self.about(*unit, why)].into_iter().chain(log).collect();
+            }
             ChangeEventKind::Quoted { output, .. } => {
                 return output.iter().map(|line| Tone::Quiet.of("log: ") + &line.text).collect();
             }
-            ChangeEventKind::Logged { unit, text } => self.about(*unit, &format!("control plane: {text}")),
+            ChangeEventKind::Logged { unit, text } if self.is_verbose => {
+                self.about(*unit, &format!("control plane: {text}"))
+            }
             ChangeEventKind::Hold { unit, state } if state.is_released() => self.about(*unit, "continued"),
             ChangeEventKind::Asked { question: Question::Held { unit } } => self.about(*unit, "held"),
             _ => return Vec::new(),

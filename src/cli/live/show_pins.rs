@@ -1,10 +1,11 @@
 //! `pinnace pins`: shows the pins in force, and the effective image of each service.
 
 use pinnace_core::history::RolledBack;
-use pinnace_core::pinning::export;
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
+use pinnace_core::pinning::{self, export};
 use pinnace_core::pins;
 use pinnace_core::plan::Scope;
+use pinnace_core::reference::without_digest;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort, Respondent};
 use pinnace_core::swarm::{GroupKey, Naming, Service, member_of};
 use pinnace_core::world::selector;
@@ -16,6 +17,7 @@ use crate::out::{Document, Fit, Table, Tone};
 
 /// The origin of the image of a service without a pin.
 const UNPINNED: &str = "runs, no pin";
+const IN_SPEC: &str = "the control plane's spec";
 
 #[derive(Serialize)]
 struct PinsReport {
@@ -39,6 +41,10 @@ struct ShownService {
     member: String,
     image: String,
     from: String,
+    /// The level of its pin in the control plane's spec, if it has one there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    in_spec: Option<String>,
+    runs: String,
     shadowed: Vec<ShownPin>,
 }
 
@@ -60,7 +66,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
         if group.is_none() && text.is_empty() && !world.members(&key).any(|service| in_spec(service).is_some()) {
             continue;
         }
-        let doc = pins::read(&text);
+        let (doc, spec) = (pins::read(&text), pinning::spec_pins(&world, &key));
         let pin = |(key, image): (&pins::PinScope, &str)| ShownPin {
             key: key.to_string(),
             image: image.to_owned(),
@@ -69,7 +75,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
         let services = world.members(&key).filter(|service| scope.holds(service)).map(|service| {
             let mut covering: Vec<ShownPin> = doc.covering(&key, service).into_iter().map(pin).collect();
             covering.extend(in_spec(service).map(|image| ShownPin {
-                key: "the control plane's spec".to_owned(),
+                key: IN_SPEC.to_owned(),
                 image: image.to_owned(),
                 is_in_spec: true,
             }));
@@ -83,6 +89,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
                 member: member_of(service),
                 image,
                 from,
+                in_spec: in_spec(service).and(spec.effective(&key, service)).map(|(level, _)| level.name().to_owned()),
+                runs: service.image().to_owned(),
                 shadowed: covering.collect(),
             }
         });
@@ -150,11 +158,23 @@ fn text(session: &Session, all: &[PinsReport]) {
         for service in &shown.services {
             let name = out.naming().choose(&shown.group, &service.member, &service.name);
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };
-            let origin = origin.of(service.from.replace(&service.name, &name));
+            let level = service.in_spec.as_ref().filter(|_| service.from == IN_SPEC);
+            let level = level.map(|level| format!(", for {level}")).unwrap_or_default();
+            let origin = origin.of((service.from.clone() + &level).replace(&service.name, &name));
             table.row([name.into(), image(&service.image).into(), origin]);
+            if service.image != pins::MANIFEST
+                && ![&*service.runs, without_digest(&service.runs)].contains(&&*service.image)
+            {
+                table.below(Tone::Warning.of(format!("↳ runs {}", image(&service.runs))));
+            }
             for pin in &service.shadowed {
-                let role = if pin.is_in_spec { "its next update" } else { "shadowed" };
-                table.below(Tone::Quiet.of(format!("↳ {role}: {}, {}", pin.key, image(&pin.image))));
+                table.below(Tone::Quiet.of(if !pin.is_in_spec {
+                    format!("↳ shadowed: {}, {}", pin.key, image(&pin.image))
+                } else if [&*pin.image, without_digest(&pin.image)].contains(&&*service.image) {
+                    format!("↳ also in {}", pin.key)
+                } else {
+                    format!("↳ {} has {}", pin.key, image(&pin.image))
+                }));
             }
         }
         document.table(table);

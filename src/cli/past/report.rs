@@ -37,8 +37,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         args.group.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
-    databases::read(&session, &mut world, |query| is_meant(&query.group), Effort::Watch)
-        .await?;
+    databases::read(&session, &mut world, |query| is_meant(&query.group), Effort::Watch).await?;
     read_entries(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;

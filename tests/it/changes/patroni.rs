@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::lab::{Group, Lab, Program, Running, name};
+use crate::lab::{Group, Lab, Program, Running, name, wait_for};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
 /// A stack of `tests/lab/patroni.py`.
@@ -153,6 +153,42 @@ fn a_cluster_that_is_stopped_and_started_loses_no_row() {
     let said = scale("start", &[]);
     stack.tool("whole", &[]);
     assert_eq!([&stack.tool("count", &[])["lost"], &stack.tool("state", &[])["primary"]], [0, 3], "{said:#?}");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run patroni`"]
+fn a_db_node_of_pgedge_keeps_its_primary_if_the_server_cannot_start() {
+    let lab = Lab::get();
+    let stack = Stack::up(&lab, &["--pgedge"]);
+    stack.tool("write", &[]);
+    let (database, image) = (format!("{}-db", stack.name), stack.images["no-start"].as_str().unwrap());
+    let said = lab.program(1).run(&["apply", &database, "--pin", image, "--ack", "--stuck", "25"]).exit(1);
+    assert!(said.has("PostgreSQL does not run"), "{said:#?}");
+    stack.is_unharmed(0, &said);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run patroni`"]
+fn a_db_node_of_pgedge_is_rolled_back_with_its_former_primary_first() {
+    let lab = Lab::get();
+    let stack = Stack::up(&lab, &["--pgedge"]);
+    stack.tool("lead", &["2"]);
+    stack.tool("write", &[]);
+    let (database, image) = (format!("{}-db", stack.name), stack.images["no-start"].as_str().unwrap());
+    let program = lab.program(1);
+    let is_down = |member: &str| {
+        let status = program.run(&["status", &database, "--ask", "--json"]).json();
+        let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == member).unwrap().clone();
+        (row["running"] == 1 && row["database"]["text"] == "PostgreSQL does not run").then_some(())
+    };
+    // The primary takes writes while its replicas are down.
+    for member in [1, 3, 2].map(|member| format!("{}_pg-{member}", stack.name)) {
+        lab.engine(1).set_image(&member, image);
+        wait_for("a healthy task without a server", 120, || is_down(&member));
+    }
+    let said = program.run(&["rollback", &database, "--ack"]).exit(0);
+    stack.tool("whole", &[]);
+    assert_eq!([&stack.tool("count", &[])["lost"], &stack.tool("state", &[])["primary"]], [0, 2], "{said:#?}");
 }
 
 /// The program is killed after the update of each member, and after it has sent the job that switches over.

@@ -347,3 +347,14 @@ fn a_finished_update_keeps_its_step() {
     assert_eq!((record.v, identity(&record.plan)), (9, record.plan.id.clone()));
     assert!(matches!(record.plan.steps[0].object(), Some(pinnace_core::plan::ObjectStep::Finish { .. })));
 }
+
+#[test]
+fn an_instance_of_pgedge_keeps_its_gates() {
+    use pinnace_core::plan::PlannedGate::{Cancel, Patroni, Replication};
+    let written = config(include_str!("../../journal/v10/db-node.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (10, record.plan.id.clone()));
+    let [Cancel(task), Patroni(member), Replication(rule)] = &record.plan.steps[0].gates[..] else { panic!() };
+    assert_eq!((task.database.as_str(), member.db_node(), rule.subscriptions.len()), ("shop", Some("n1"), 2));
+}

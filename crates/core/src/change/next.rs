@@ -1,7 +1,7 @@
 //! The next step of a change, a pure function of plan, progress and mode.
 
 use crate::change::{ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
-use crate::plan::{Direction, Inverse, Plan, Stage, Step, StepState};
+use crate::plan::{Direction, Inverse, Plan, Stage, StepState};
 
 /// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,8 +78,9 @@ fn preferred<'a>(steps: &'a [usize], progress: &Progress) -> Option<&'a usize> {
     steps.iter().find(|at| progress.preferred == Some(**at))
 }
 
+/// Returns whether a step is about a member of a database.
 fn is_member(plan: &Plan, at: usize) -> bool {
-    plan.steps.get(at).is_some_and(Step::is_member)
+    plan.steps.get(at).is_some_and(|step| step.is_member() || step.via().is_some())
 }
 
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
@@ -108,7 +109,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let unit = member.or(due).copied().or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit) || plan.steps[unit].inverse() == Inverse::Stays;
     // No policy takes an image to the next member of a database after one has failed.
-    let is_database = is_member(plan, unit) || plan.steps[unit].via().is_some();
+    let is_database = is_member(plan, unit);
     // A canary that stayed would keep its hold for ever.
     let is_canary = progress.hold(unit).stands();
     match mode.on_failure {

@@ -269,6 +269,7 @@ impl Progress {
             self.carries(at)
                 && !is_back(step)
                 && plan.steps.get(at).is_some_and(|step| step.inverse() != Inverse::Stays && !step.expects.was_failing)
+                && !plan.steps.get(at).is_some_and(Step::only_edits_database_spec)
                 && !has_none(at)
                 && !self.is_past_return(plan, at)
         })

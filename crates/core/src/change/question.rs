@@ -85,6 +85,8 @@ pub enum Concern {
     FailingPrimary(ServiceId),
     /// A replica that replays its WAL later than it receives it.
     DelayedReplica(ServiceId),
+    /// A task of the control plane that could not be cancelled.
+    OpenTask(String),
 }
 
 /// A question as the ticket shows it to other operators.

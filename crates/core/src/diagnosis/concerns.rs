@@ -7,8 +7,11 @@ use serde::{Deserialize, Serialize};
 use super::NextStep;
 use super::erring::{Erring, describe_stopped, stopped_work};
 use super::next_step::{free_space, step};
+use crate::history::evidence;
 use crate::image::registry::FactQuery;
-use crate::swarm::{Database, HealthState, Service};
+use crate::pins;
+use crate::reference::short;
+use crate::swarm::{DATABASE, Database, GroupKey, HealthState, Service};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names};
@@ -23,6 +26,7 @@ const DATABASES: usize = 32;
 #[serde(rename_all = "kebab-case")]
 pub enum ConcernKind {
     DataLeft,
+    OffSpec,
     DiskFull,
     MemoryLimit,
     CpuLimit,
@@ -36,6 +40,7 @@ impl ConcernKind {
     pub fn label(self) -> &'static str {
         match self {
             Self::DataLeft => "moved",
+            Self::OffSpec => "off-spec",
             Self::DiskFull => "disk-full",
             Self::MemoryLimit | Self::CpuLimit => "at-limit",
             Self::LogsErrors => "errors",
@@ -73,6 +78,7 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
         all.extend(limits(world, service));
     }
     all.extend(errors(world, service).or_else(|| lost_work(world, service)));
+    all.extend(off_spec(world, service));
     all
 }
 
@@ -116,6 +122,22 @@ fn data_left(world: &World, service: &Service) -> Option<Concern> {
 
 pub(super) fn describe_move(exposure: Exposure<'_>, Move { from, to }: &Move<'_>) -> String {
     format!("moved from {from} to {to}; its data in {} stayed on {from}", join_names(exposure.local_data(), 3))
+}
+
+/// Says that the control plane's spec names another image. Of all services with that image in the spec, one says it.
+fn off_spec(world: &World, service: &Service) -> Option<Concern> {
+    service.label(DATABASE)?;
+    let group = GroupKey::of(service);
+    let managed = world.managed(&group)?;
+    let pin = managed.other_image(service)?;
+    let had_it = |other: &Service| other.previous.as_ref().is_some_and(|previous| pins::means(pin, &previous.image));
+    let alike = world.members(&group).filter(|other| managed.other_image(other) == Some(pin));
+    alike.min_by_key(|other| !had_it(other)).filter(|first| first.id == service.id)?;
+    let has_failed = evidence(world, service, pin).has_failed() || (had_it(service) && service.rollback().is_some());
+    let which = if has_failed { ", which was rolled back" } else { "" };
+    let text = format!("differs from the control plane's spec: its next task deploys {}{which}", short(pin));
+    let next = step("correct the spec", Command::Apply(group.to_string(), vec![Flag::ViaControlPlane]));
+    Some(Concern::new(ConcernKind::OffSpec, &text, next))
 }
 
 fn full_disk(world: &World, service: &Service) -> Vec<Concern> {

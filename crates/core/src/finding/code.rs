@@ -500,18 +500,23 @@ codes! {
         "pg-2 led last, and does not start: pg-1 may be promoted without the newest rows";
         "Start the member that led last with it, or before it. If that is not known, `pg_controldata` on each member's data shows the latest checkpoint.";
         "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";
+    SpockReplication = "spock-replication", "warning; info in a rollback, in a repair, and if it is only not checked":
+        "Writes of a db node of pgEdge do not reach another one, or that cannot be checked. A change waits only for the subscriptions that worked before it.";
+        "replication from n1 to n2 is down already, and the change will not wait for it";
+        "Repair it first: while a db node restarts, the others lack its writes.";
+        "pgEdge's control plane, its API";
     ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":
-        "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile.";
+        "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile. A rollback cancels its update.";
         "the control plane is modifying the database (task: update)";
         "Wait for its task to finish: `pinnace status` shows it.";
         "pgEdge's control plane, its API";
     ControlPlaneRefuses = "control-plane-refuses", "error":
-        "The change cannot go through pgEdge's control plane: it does not answer, is too old, lacks the version, or the request would lose a secret or a limit.";
+        "The change cannot go through pgEdge's control plane: it does not answer, cannot reach a host, is too old, lacks the version, or the request would lose a secret or write a failing image into the spec.";
         "an update replaces the whole spec, and the control plane does not return the secrets of service mcp";
         "Follow the hint, or update the services themselves with `--via direct`.";
         "pgEdge's control plane, its API";
     ControlPlaneRestarts = "control-plane-restarts", "warning":
-        "Each update by the control plane brings all services of the database to its spec, also those that the plan is not about.";
+        "Each update by the control plane brings all services of the database to its spec, also those that the plan is not about. After a failed update, it may first deploy that image once more.";
         "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
         "Choose a quiet time, or update directly.";
         "pgEdge's control plane, its API";

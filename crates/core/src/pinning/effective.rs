@@ -1,11 +1,12 @@
 //! Effective images: the image a service should run, from its pins, the version manifest or its current spec.
 
+use super::spec_pins::remaining;
 use crate::history::last_healthy;
 use crate::image::registry::{Fact, Facts, VersionEntry, VersionManifest};
 use crate::pins::{MANIFEST, PinDoc, PinScope};
 use crate::reference::ImageRef;
 use crate::reference::tag::{PgEdgeTag, Version};
-use crate::swarm::{GroupKey, Service, is_postgres};
+use crate::swarm::{GroupKey, Service, is_postgres, member_of};
 use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +15,8 @@ pub enum ImageOrigin {
     Pin(PinScope),
     /// A pin with the value `manifest`, which takes the image from the version manifest.
     Manifest(PinScope),
+    /// A pin in the control plane's spec, because a stronger one was cleared.
+    Spec(PinScope),
     /// The version manifest, because the pin in force was cleared.
     FallBack,
     /// The service's current spec: no pin applies.
@@ -44,17 +47,25 @@ pub struct RequestedVersions {
 }
 
 /// Returns the versions to look up in the version manifest for a service: those of the pin document, else
-/// those of the image that last ran healthy, else those of the current image.
+/// those of the image that last ran healthy, else those of the control plane's spec, else those of the current image.
 ///
 /// The manifest's default is never used, because nobody requested it. `None` if no version is known.
 pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
-    let tag = |text: &str| PgEdgeTag::parse(ImageRef::parse(text).ok()?.tag.as_deref()?);
-    // The last healthy image comes before the spec's: a failing pin must not decide what replaces it.
-    let healthy = || last_healthy(world, service).and_then(|image| tag(&image));
-    let running = || healthy().or_else(|| tag(service.image()));
+    let of_tag = |text: &str| {
+        let tag = PgEdgeTag::parse(ImageRef::parse(text).ok()?.tag.as_deref()?)?;
+        Some(RequestedVersions { postgres: tag.postgres.to_string(), spock: tag.spock.major().to_string() })
+    };
+    let of_spec = || {
+        let layout = &world.managed(&GroupKey::of(service))?.layout;
+        let postgres = layout.of_node(&member_of(service)).1.to_owned();
+        (!postgres.is_empty()).then(|| RequestedVersions { postgres, spock: layout.spock_version.clone() })
+    };
+    // The last healthy image comes first: a failing pin must not decide what replaces it.
+    let healthy = || last_healthy(world, service).and_then(|image| of_tag(&image));
+    let running = || healthy().or_else(of_spec).or_else(|| of_tag(service.image()));
     let running = if doc.postgres_version.is_some() && doc.spock_version.is_some() { None } else { running() };
-    let postgres = doc.postgres_version.clone().or_else(|| running.as_ref().map(|tag| tag.postgres.to_string()))?;
-    let spock = doc.spock_version.clone().or_else(|| running.as_ref().map(|tag| tag.spock.major().to_string()))?;
+    let postgres = doc.postgres_version.clone().or_else(|| Some(running.clone()?.postgres))?;
+    let spock = doc.spock_version.clone().or_else(|| Some(running?.spock))?;
     Some(RequestedVersions { postgres, spock })
 }
 
@@ -73,7 +84,10 @@ pub fn effective(
     let origin = match doc.effective(group, service) {
         Some((key, text)) if text == MANIFEST => ImageOrigin::Manifest(key.clone()),
         Some((key, text)) => return plain(text, ImageOrigin::Pin(key.clone())),
-        None if before.effective(group, service).is_some() => ImageOrigin::FallBack,
+        None if before.effective(group, service).is_some() => match remaining(world, group, before, service) {
+            Some((key, text)) => return plain(&text, ImageOrigin::Spec(key)),
+            None => ImageOrigin::FallBack,
+        },
         None => return plain(service.image(), ImageOrigin::Runs),
     };
     let found = match facts.versions() {

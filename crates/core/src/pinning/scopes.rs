@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use crate::pins::{PinScope, covers, edit_as_read, key_by, names_of, read, set, with_images_as_comments};
+use crate::reference::ImageRef;
+use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 use crate::world::World;
+use crate::world::exposure::Exposure;
 
 /// Returns all keys that are the same pin as this one, strongest first.
 pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
@@ -32,6 +35,38 @@ pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World)
 pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
     let found = world.members_named(group, member).next()?;
     Some(key_by(group, found, member))
+}
+
+/// Returns the keys of all members of a stack's cluster: of the one that runs from an image's repository, else of the only one.
+pub fn cluster_keys(world: &World, group: &GroupKey, image: &str) -> Option<Vec<PinScope>> {
+    let patroni = world.patroni_members(group);
+    let is_in_patroni = |service: &Service| patroni.iter().any(|member| member.id == service.id);
+    let are_peers = |one: &Service, other: &Service| match one.safety_label(READY_LABEL) {
+        _ if is_in_patroni(one) => is_in_patroni(other),
+        Some(command) => other.safety_label(READY_LABEL) == Some(command),
+        None => one.id == other.id || Exposure::of(world, one).peers().any(|peer| peer.id == other.id),
+    };
+    let mut clusters: Vec<Vec<&Service>> = Vec::new();
+    for service in world.members(group) {
+        match clusters.iter_mut().find(|cluster| are_peers(cluster[0], service)) {
+            Some(cluster) => cluster.push(service),
+            None => clusters.push(vec![service]),
+        }
+    }
+    clusters.retain(|cluster| cluster.len() > 1);
+    let named = ImageRef::parse(image).ok();
+    let runs_it = |service: &Service| {
+        named
+            .as_ref()
+            .zip(ImageRef::parse(service.image()).ok())
+            .is_some_and(|(named, runs)| named.same_repository(&runs))
+    };
+    // An image that another service runs is not meant for the cluster.
+    if world.members(group).any(runs_it) {
+        clusters.retain(|cluster| cluster.iter().all(|service| runs_it(service)));
+    }
+    let [cluster] = &clusters[..] else { return None };
+    Some(cluster.iter().map(|service| key_by(group, service, &member_of(service))).collect())
 }
 
 /// Sets pins in a document, each under the name that it has there, and clears them under their other names. A pin without an image

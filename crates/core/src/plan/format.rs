@@ -2,7 +2,7 @@
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = FINISH_VERSION;
+pub const VERSION: u32 = REPLICATION_VERSION;
 
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
 pub(crate) const FIRST_VERSION: u32 = 1;
@@ -25,3 +25,6 @@ pub(crate) const REBUILT_VERSION: u32 = 7;
 pub(crate) const VERIFIED_VERSION: u32 = 8;
 /// The version in which a step finishes an update that Docker has paused.
 pub(crate) const FINISH_VERSION: u32 = 9;
+
+/// The version in which a step of a pgEdge database waits for its replication, cancels a task, or is watched while one runs.
+pub(crate) const REPLICATION_VERSION: u32 = 10;

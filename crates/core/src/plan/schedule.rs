@@ -30,6 +30,7 @@ impl Plan {
     pub fn describe_order(&self, detail: Detail, naming: Naming) -> Option<String> {
         let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         steps.retain(|step| matches!(step.stage(), Stage::Services | Stage::Periodic) && step.node().is_none());
+        steps.retain(|step| !step.only_edits_database_spec());
         let names =
             |steps: &[&Step]| join_names(&steps.iter().map(|step| step.named(naming)).collect::<Vec<_>>(), NAMED);
         let waves: Vec<&[&Step]> = steps.chunk_by(|step, next| step.wave.is_some() && step.wave == next.wave).collect();

@@ -51,6 +51,9 @@ impl Plan {
             }
             [] if self.changes_pins() => return format!("Change the pins of {group}"),
             [] => return format!("Nothing to change in {group}"),
+            all if all.iter().all(|step| step.only_edits_database_spec()) => {
+                return format!("Change the control plane's spec of {group}");
+            }
             [step] if self.group.kind == GroupKind::Database => format!("{group} {}", clean(&step.member)),
             [step] => clean(&step.name),
             many => format!("{} {} of {group}", many.len(), plural(many.len(), "service")),

@@ -28,6 +28,8 @@ pub(crate) struct Draft<'a> {
     pub used_choices: BTreeSet<String>,
     /// What the control plane says of the group.
     pub managed: Option<&'a ManagedDatabase>,
+    /// Its service in the swarm.
+    pub control_plane: Option<ServiceId>,
     pub source: Option<DeploySource>,
     /// Set if it undoes a deploy, whose services go back together as they came.
     pub undoes_deploy: bool,

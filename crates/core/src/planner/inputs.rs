@@ -27,7 +27,7 @@ pub(crate) struct Inputs<'a> {
     /// The current time, for displayed ages only.
     pub now: Time,
     pub kind: PlanKind,
-    /// The text of the pins in force, and what it means.
+    /// The text of the pins in force, and what it means, with the pins of a database's spec that the goal clears.
     pub pins_before: Option<String>,
     pub pins: PinDoc,
     /// The group's hold, if this is a rollback or the hold is no longer in the spec.
@@ -42,6 +42,10 @@ impl<'a> Inputs<'a> {
         let history = world.history(group);
         let kind = kind_of(goal, history);
         let pins = history.pins().ok().flatten().filter(|_| kind != PlanKind::Nodes);
+        let mut in_force = pins.map(pins::read).unwrap_or_default();
+        if let (Goal::Pins { text, set, .. }, GroupKind::Database) = (goal, group.kind) {
+            in_force = pinning::with_cleared_spec_pins(world, group, in_force, &pins::read(text), set);
+        }
         Self {
             goal,
             group,
@@ -52,7 +56,7 @@ impl<'a> Inputs<'a> {
             now,
             kind,
             pins_before: pins.map(str::to_owned),
-            pins: pins.map(pins::read).unwrap_or_default(),
+            pins: in_force,
             ends_hold: EndedHold::of(world, group).filter(|hold| matches!(goal, Goal::Back { .. }) || !hold.stands),
             proposal: if let Goal::Deploy { proposal, .. } = goal { Some(proposal) } else { None },
             image_places: OnceCell::new(),

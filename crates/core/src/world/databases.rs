@@ -31,22 +31,6 @@ pub(super) struct Databases {
     managed: BTreeMap<GroupKey, Arc<DatabaseReport>>,
 }
 
-/// What is known of a service as a member of a database.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Membership {
-    /// `primary`, `replica` or `unknown`.
-    pub role: String,
-    pub streams: Option<bool>,
-    /// The bytes by which it is behind.
-    pub lag: Option<u64>,
-    /// All of that in words.
-    pub text: String,
-    /// Why it needs attention.
-    pub trouble: Option<String>,
-    pub source: &'static str,
-    pub at: Time,
-}
-
 impl World {
     /// Finds out anew who can be asked about these groups.
     pub(super) fn find_databases(&mut self, groups: &BTreeSet<GroupKey>) {
@@ -168,47 +152,8 @@ impl World {
         self.databases.managed.contains_key(group)
     }
 
-    /// Returns whether another member of a service's Patroni cluster is in trouble too. Their order then decides about rows.
-    pub(crate) fn has_troubled_peer(&self, service: &Service) -> bool {
-        let members = self.patroni_members(&GroupKey::of(service));
-        let Some(own) = members.iter().find(|member| member.id == service.id && member.is_certain) else {
-            return false;
-        };
-        let mut peers = members.iter().filter(|member| member.id != own.id && member.db_node == own.db_node);
-        peers.any(|peer| self.state(&peer.id).is_trouble())
-    }
-
-    /// Returns what is known of a service as a member of a database.
-    pub fn membership(&self, service: &Service) -> Option<Membership> {
-        if self.databases.surveys.is_empty() && self.databases.managed.is_empty() {
-            return None;
-        }
-        let group = GroupKey::of(service);
-        if let Some(managed) = self.managed(&group).filter(|_| self.survey(&group).is_none()) {
-            let instance = managed.instance(service)?;
-            let role = if instance.role.is_empty() { "unknown" } else { &instance.role };
-            let words = [role, &instance.state, &instance.version];
-            let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
-            let text = if known.is_empty() { "it reports no state".to_owned() } else { known.join(", ") };
-            let (role, source, at) = (role.to_owned(), "control plane", managed.at);
-            let trouble = (managed.is_degraded() && instance.state != "available")
-                .then(|| format!("the control plane calls it {}, and its database degraded", instance.state));
-            return Some(Membership { role, streams: None, lag: None, text, trouble, source, at });
-        }
-        let survey = self.survey(&group)?;
-        let is_replaced = self.tasks(&service.id).iter().any(|task| task.created > Some(survey.at));
-        let (cluster, member) = survey.find(&service.id).filter(|_| !is_replaced)?;
-        let is_logged = member.logged.is_some() && member.streams.is_none();
-        let paused = if cluster.is_paused { ", Patroni paused" } else { "" };
-        let citus = if cluster.is_citus { ", Citus (not supported)" } else { "" };
-        Some(Membership {
-            role: member.role().to_owned(),
-            streams: member.streams,
-            lag: member.lag,
-            text: format!("{}{paused}{citus}", member.describe()),
-            trouble: cluster.trouble(member),
-            source: if is_logged { Source::Log } else { survey.source }.label(),
-            at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),
-        })
+    /// Returns whether any database has been heard of.
+    pub(super) fn has_database_reports(&self) -> bool {
+        !self.databases.surveys.is_empty() || !self.databases.managed.is_empty()
     }
 }

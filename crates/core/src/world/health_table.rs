@@ -219,10 +219,13 @@ impl World {
             health.waits = Some("an earlier hold left its endless delay".to_owned());
         }
         let last = self.health.get(id);
-        if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {
+        let member = self.membership(service).filter(|_| health.state == HealthState::Ok);
+        if member.as_ref().is_some_and(|member| member.trouble.is_some()) {
             // Nothing shows when it began.
             let since = last.filter(|last| last.state == HealthState::Degraded).map_or(Some(now), |last| last.since);
             health = Health { state: HealthState::Degraded, since, since_or_earlier: true, ..health };
+        } else if member.is_some_and(|member| member.is_starting) {
+            health.state = HealthState::Starting;
         }
         let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_or_earlier);
         if let Some(last) = began.filter(|last| last.since.is_some() && last.since <= health.since) {

@@ -4,16 +4,18 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::databases::control_plane::{
-    Answers, DatabaseSpec, Delegation, ManagedDatabase, is_open, keeps_secrets,
+    Answers, DatabaseSpec, Delegation, ManagedDatabase, is_control_plane, is_open, keeps_secrets, newest_update,
 };
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{ControlPlaneSettings, GroupKey, GroupKind, Service};
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 
-use crate::clock::Clock;
+use super::certificates;
 use crate::cluster::Cluster;
-use crate::docker::{CertificatePaths, PortClient, base_url};
+use crate::docker::{CertificatePaths, Docker, PortClient, base_url};
 use crate::text_files::{FileKind, read_text};
 
 /// The time limit of a read: a rollback waits for it.
@@ -25,8 +27,9 @@ const DEFAULT_PORT: u16 = 3000;
 pub(crate) struct ControlPlane {
     client: PortClient,
     url: String,
-    clock: Clock,
-    is_read_only: bool,
+    docker: Docker,
+    /// Its answer about its version.
+    version: Value,
 }
 
 /// Why a request to change a database has no task.
@@ -53,50 +56,112 @@ fn refusal(status: u16, body: &Value) -> String {
     format!("the control plane answers {status}{}", message.map(|text| format!(": {text}")).unwrap_or_default())
 }
 
+/// Returns the addresses of the servers that these services of the control plane run.
+async fn addresses(
+    docker: &Docker,
+    settings: &ControlPlaneSettings,
+    services: &[ServiceId],
+) -> Result<Vec<String>, String> {
+    let (containers, nodes) =
+        tokio::try_join!(docker.containers(services), docker.nodes()).map_err(|fault| fault.why())?;
+    let urls = containers.iter().filter_map(|container| {
+        let node = nodes.iter().find(|node| node.id == container.node)?;
+        let port = container.setting("PGEDGE_HTTP__PORT").and_then(|port| port.parse().ok());
+        let has_tls = settings.ca.is_some() || container.setting("PGEDGE_HTTP__CA_CERT").is_some();
+        Some(base_url(has_tls, &node.address, port.unwrap_or(DEFAULT_PORT)))
+    });
+    Ok(urls.collect())
+}
+
 impl ControlPlane {
-    /// Returns the client for the configured address, else for the node on which the control plane's service runs.
+    /// Returns the client for the configured address, else for the node on which the control plane's service runs. If no server
+    /// answers there, any other one in the swarm will do: each serves all hosts.
     pub(crate) async fn find(cluster: &Cluster, service: Option<&ServiceId>) -> Result<Self, String> {
         let (docker, settings) = (&cluster.docker, cluster.control_plane.clone().unwrap_or_default());
-        let url = match (settings.url, service) {
-            (Some(url), _) => url.trim_end_matches('/').to_owned(),
-            (None, Some(service)) if docker.shares_network() => {
-                let found = tokio::try_join!(docker.containers(std::slice::from_ref(service)), docker.nodes());
-                let (containers, nodes) = found.map_err(|fault| fault.why())?;
-                let container = containers.first().ok_or("no task of the control plane runs")?;
-                let node =
-                    nodes.iter().find(|node| node.id == container.node).ok_or("the control plane's node is gone")?;
-                let port = container.setting("PGEDGE_HTTP__PORT").and_then(|port| port.parse().ok());
-                let has_tls = settings.ca.is_some() || container.setting("PGEDGE_HTTP__CA_CERT").is_some();
-                base_url(has_tls, &node.address, port.unwrap_or(DEFAULT_PORT))
+        let service = service.filter(|_| docker.shares_network());
+        let first = match (&settings.url, service) {
+            (Some(url), _) => Some(url.trim_end_matches('/').to_owned()),
+            (None, Some(service)) => {
+                addresses(docker, &settings, std::slice::from_ref(service)).await?.into_iter().next()
             }
-            _ => {
+            (None, None) => {
                 return Err(
                     "the control plane's address is not known here: set `url` in `[[control_plane]]`".to_owned()
                 );
             }
         };
-        let [ca, cert, key] = [settings.ca, settings.cert, settings.key].map(|file| file.map(PathBuf::from));
+        let found = match &first {
+            Some(url) => Self::connect(docker, &settings, url).await,
+            None => Err("no task of the control plane runs".to_owned()),
+        };
+        if found.is_ok() || service.is_none() {
+            return found;
+        }
+        let all = docker.services(None).await.map_err(|fault| fault.why())?;
+        let all: Vec<ServiceId> = all.into_iter().filter(is_control_plane).map(|service| service.id).collect();
+        let others = if all.is_empty() { Vec::new() } else { addresses(docker, &settings, &all).await? };
+        for url in others.iter().filter(|url| Some(*url) != first.as_ref()) {
+            if let Ok(other) = Self::connect(docker, &settings, url).await {
+                return Ok(other);
+            }
+        }
+        found
+    }
+
+    async fn connect(docker: &Docker, settings: &ControlPlaneSettings, url: &str) -> Result<Self, String> {
+        let [ca, cert, key] =
+            [&settings.ca, &settings.cert, &settings.key].map(|file| file.as_ref().map(PathBuf::from));
+        if cert.is_some() != key.is_some() {
+            return Err("`[[control_plane]]` needs both `cert` and `key`, or neither".to_owned());
+        }
         let tls = url.starts_with("https:").then_some(CertificatePaths { ca, cert, key, skip_verify: false });
-        let client = docker.port_client(tls.as_ref()).map_err(|fault| fault.why())?;
-        Ok(Self { client, url, clock: docker.clock(), is_read_only: docker.is_read_only() })
+        let client = docker.port_client(tls.as_ref());
+        let client =
+            client.map_err(|fault| format!("a file of `[[control_plane]]` cannot be used: {}", fault.why()))?;
+        let mut api = Self { client, url: url.to_owned(), docker: docker.clone(), version: Value::Null };
+        api.version = api.get("version").await?;
+        Ok(api)
     }
 
     async fn get(&self, path: &str) -> Result<Value, String> {
-        match self.client.call(&format!("{}/v1/{path}", self.url), None, READ).await {
+        let url = &self.url;
+        let unusable = |mistake: &str| format!("the control plane at {url} cannot be used: {mistake}");
+        match self.client.call(&format!("{url}/v1/{path}"), None, READ).await {
             Ok((200, body)) => Ok(body),
+            Ok((400, Value::Null)) if url.starts_with("http:") => Err(unusable(certificates::EXPECTS_TLS)),
             Ok((status, body)) => Err(refusal(status, &body)),
-            Err(why) => Err(format!("the control plane at {} does not answer: {why}", self.url)),
+            Err(why) if let Some(mistake) = certificates::explain(&why) => Err(unusable(&mistake)),
+            Err(why) => Err(format!("the control plane at {url} does not answer: {why}")),
         }
     }
 
-    /// Reads all that a plan needs of a database.
-    pub(crate) async fn managed(&self, database: &str, spec_file: Option<&str>) -> Result<ManagedDatabase, String> {
-        let path = format!("databases/{}", encoded(database));
-        let (whole, tasks) = (format!("{path}?include=available_upgrades"), format!("{path}/tasks?limit=10"));
-        let (version, database, tasks, hosts) =
-            tokio::try_join!(self.get("version"), self.get(&whole), self.get(&tasks), self.get("hosts"))?;
-        let answers = Answers { version: &version, database: &database, tasks: &tasks, hosts: &hosts };
-        ManagedDatabase::read(answers, spec_file.map(read_spec), self.clock.now())
+    /// Reads what is known of a database; with more than [`Effort::Watch`], all that a plan needs.
+    pub(crate) async fn managed(
+        &self,
+        id: &str,
+        effort: Effort,
+        spec_file: Option<&str>,
+    ) -> Result<ManagedDatabase, String> {
+        let whole = format!("databases/{}?include=available_upgrades", encoded(id));
+        let (database, tasks, hosts) = tokio::try_join!(self.get(&whole), self.tasks(id), self.get("hosts"))?;
+        let services =
+            if effort > Effort::Watch { self.limited(id, &DatabaseSpec::of(&database)?).await? } else { Vec::new() };
+        let answers =
+            Answers { version: &self.version, database: &database, tasks: &tasks, hosts: &hosts, services: &services };
+        ManagedDatabase::read(answers, spec_file.map(read_spec), self.docker.clock().now())
+    }
+
+    /// Reads the services of a database, if its spec lacks the exact limits that they have.
+    async fn limited(&self, id: &str, spec: &DatabaseSpec) -> Result<Vec<Service>, String> {
+        if !spec.is_rounded() {
+            return Ok(Vec::new());
+        }
+        let group = GroupKey { kind: GroupKind::Database, name: id.to_owned() };
+        self.docker.services_of(&group).await.map_err(|fault| fault.why())
+    }
+
+    async fn tasks(&self, database: &str) -> Result<Value, String> {
+        self.get(&format!("databases/{}/tasks?limit=20", encoded(database))).await
     }
 
     pub(crate) async fn spec(&self, database: &str) -> Result<DatabaseSpec, String> {
@@ -104,20 +169,24 @@ impl ControlPlane {
     }
 
     /// Sends a request, built on the spec that was just read; returns the id of its task.
-    pub(crate) async fn post(&self, request: &Delegation, mut spec: DatabaseSpec) -> Result<String, NotAccepted> {
-        if self.is_read_only {
+    pub(crate) async fn post(&self, request: &Delegation, spec: DatabaseSpec) -> Result<String, NotAccepted> {
+        if self.docker.is_read_only() {
             return Err(NotAccepted::Refused("this cluster is read-only here".to_owned()));
         }
         let url = format!("{}/v1/databases/{}", self.url, encoded(&request.database));
         let (url, body) = if let Some(image) = &request.upgrade {
             (format!("{url}/upgrade"), json!({ "image": image }))
         } else {
-            let keeps_secrets = keeps_secrets(&self.get("version").await.map_err(NotAccepted::Refused)?);
+            let services = self.limited(&request.database, &spec).await.map_err(NotAccepted::Refused)?;
+            let (mut spec, keeps_secrets) = (spec.with_limits(&services), keeps_secrets(&self.version));
             if !spec.losses(keeps_secrets).is_empty() {
-                let file = request.spec_file.as_deref().ok_or_else(|| "the spec would lose secrets".to_owned());
+                let file = request
+                    .spec_file
+                    .as_deref()
+                    .ok_or_else(|| format!("the spec would lose {}", spec.losses(keeps_secrets).join(", ")));
                 file.and_then(|file| spec.complete(&read_spec(file)?, keeps_secrets)).map_err(NotAccepted::Refused)?;
             }
-            (url, spec.request(&request.after))
+            (url, spec.with_first(request.first.as_deref()).request(&request.after))
         };
         match self.client.call(&url, Some(&body), WRITE).await.map_err(NotAccepted::Unknown)? {
             (status @ 400..500, body) => Err(NotAccepted::Refused(refusal(status, &body))),
@@ -130,10 +199,7 @@ impl ControlPlane {
 
     /// Returns the newest task that changes the spec of a database, by its id, and whether it is still open.
     pub(crate) async fn newest_task(&self, database: &str) -> Result<Option<(String, bool)>, String> {
-        let all = self.get(&format!("databases/{}/tasks?limit=20", encoded(database))).await?;
-        let mut tasks = all["tasks"].as_array().into_iter().flatten();
-        let task = tasks.find(|task| matches!(task["type"].as_str(), Some("update" | "upgrade")));
-        Ok(task.and_then(|task| Some((task["task_id"].as_str()?.to_owned(), is_open(&task["status"])))))
+        Ok(newest_update(&self.tasks(database).await?))
     }
 
     /// Reads the log of a task after an entry, or from its beginning. A `limit` would drop the older entries.
@@ -142,17 +208,34 @@ impl ControlPlane {
         self.get(&format!("databases/{}/tasks/{}/log{after}", encoded(database), encoded(task))).await
     }
 
-    /// Returns why a task did not complete.
-    pub(crate) async fn error(&self, database: &str, task: &str) -> Option<String> {
-        let task = self.get(&format!("databases/{}/tasks/{}", encoded(database), encoded(task))).await.ok()?;
-        task["error"].as_str().map(clean)
+    async fn task(&self, database: &str, task: &str) -> Result<Value, String> {
+        self.get(&format!("databases/{}/tasks/{}", encoded(database), encoded(task))).await
     }
 
-    /// Cancels a task, by the GET that writes.
-    pub(crate) async fn cancel(&self, database: &str, task: &str) -> Result<(), String> {
-        if self.is_read_only {
+    /// Returns why a task did not complete.
+    pub(crate) async fn error(&self, database: &str, task: &str) -> Option<String> {
+        self.task(database, task).await.ok()?["error"].as_str().map(clean)
+    }
+
+    /// Cancels a task, by the GET that writes, unless that is under way. Returns whether the task has ended.
+    pub(crate) async fn cancel(&self, database: &str, task: &str) -> Result<bool, String> {
+        let status = self.task(database, task).await?["status"].take();
+        if !is_open(&status) || status == "canceling" {
+            return Ok(!is_open(&status));
+        }
+        if self.docker.is_read_only() {
             return Err("this cluster is read-only here".to_owned());
         }
-        self.get(&format!("databases/{}/tasks/{}/cancel", encoded(database), encoded(task))).await.map(drop)
+        match self.get(&format!("databases/{}/tasks/{}/cancel", encoded(database), encoded(task))).await {
+            Ok(_) => Ok(false),
+            // It may have ended in between.
+            Err(why) => {
+                if is_open(&self.task(database, task).await?["status"]) {
+                    Err(why)
+                } else {
+                    Ok(true)
+                }
+            }
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! The clients for what databases say about themselves, and for the requests that a change makes of them.
 
+mod certificates;
 mod control_plane;
 mod patroni;
 
@@ -24,7 +25,7 @@ impl Cluster {
             Respondent::ControlPlane { service, spec_file } => {
                 let managed = async {
                     let api = ControlPlane::find(self, service.as_ref()).await?;
-                    api.managed(&query.group.name, spec_file.as_deref()).await
+                    api.managed(&query.group.name, query.effort, spec_file.as_deref()).await
                 };
                 DatabaseReport::Managed(managed.await.map(Box::new))
             }

@@ -83,6 +83,10 @@ impl Docker {
         listing(SERVICES, &body, |raw| ServiceRevision::read(raw.get().as_bytes(), api.clone(), self.clock_offset()))
     }
 
+    pub(crate) async fn services_of(&self, group: &GroupKey) -> Result<Vec<Service>, DockerError> {
+        Ok(self.specs_of(group).await?.into_iter().map(|now| now.service).collect())
+    }
+
     pub(super) async fn specs_of(&self, group: &GroupKey) -> Result<Vec<ServiceRevision>, DockerError> {
         let (filter, value) = match group.kind {
             GroupKind::Stack => ("label", format!("{STACK}={}", group.name)),

@@ -24,7 +24,7 @@ pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> 
         return Some(Ok(respond(200, "text/plain", full_body(String::new()))));
     }
     let answer = sim.with(|world| match port {
-        "3000" => Some(control_plane_api::answer(world, asked)),
+        "3000" => Some(world.has_control_plane_at(host).then(|| control_plane_api::answer(world, asked)).flatten()),
         _ => host.starts_with("10.77.").then(|| world.ask_node(authority, &asked.path)),
     })?;
     Some(json_or_refusal(answer))

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::World;
 use super::images::Behaviour;
-use super::model::{Id, MILLI, Nanos, SECOND, Task, TaskState};
+use super::model::{Id, MILLI, Nanos, SECOND, Service, Task, TaskState};
 
 /// The time from the start of a replica until it streams.
 const CONNECTS: Nanos = 3 * SECOND;
@@ -108,6 +108,26 @@ impl World {
         let cluster = self.patroni(&of);
         cluster.promoted = now;
         (cluster.leader, cluster.led) = (Some(service.to_owned()), Some((service.to_owned(), id)));
+    }
+
+    /// Returns the leader of a service's cluster, if it has one; `None` if the service has never run Patroni.
+    #[expect(clippy::option_option, reason = "a cluster may lack a leader")]
+    pub(super) fn leader_beside(&self, service: &Service) -> Option<Option<&str>> {
+        let of = self.tasks_of(&service.id).find_map(scope)?;
+        Some(self.patroni.get(&*of)?.leader.as_deref())
+    }
+
+    /// Switches over from a service, if that leads and a replica streams; returns whether it did.
+    pub(super) fn hand_over(&mut self, service: &Service) -> bool {
+        let Some(of) = self.tasks_of(&service.id).find_map(scope).map(Cow::into_owned) else { return false };
+        let mut cluster = self.patroni(&of).clone();
+        let candidate = self.members(&of).into_iter().find(|task| self.streams(task, &cluster));
+        let Some(candidate) = candidate.filter(|_| cluster.leader.as_ref() == Some(&service.spec.name)) else {
+            return false;
+        };
+        cluster.promote(Some(candidate), true, self.now);
+        self.patroni.insert(of, cluster);
+        true
     }
 
     /// Returns the tasks in which the members of a cluster run, by name.

@@ -78,7 +78,7 @@ fn differs_from_spec(world: &World, selection: &Selection<'_>) -> bool {
     let Some((group, managed)) = selection.group().ok().and_then(|group| Some((group, world.managed(group)?))) else {
         return false;
     };
-    world.members(group).any(|service| managed.layout.pin(service).is_some_and(|pin| !service.image().starts_with(pin)))
+    world.members(group).any(|service| managed.other_image(service).is_some())
 }
 
 /// Says what an action would be applied to.

@@ -2,11 +2,11 @@
 //! `changes/patroni.rs` has the real Patroni.
 
 mod configurations;
-mod control_plane;
 mod kills;
 mod labelled;
 mod new_primary;
 mod old_primary;
+mod pgedge;
 mod rollouts;
 mod stakes;
 mod stop_and_start;

@@ -208,6 +208,19 @@ async fn a_replica_does_not_come_back_before_the_former_primary() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn one_pin_serves_all_members() {
+    for (kind, name) in sample::pairs(KINDS, ["", ".="], 1) {
+        let pin = format!("{name}{HUB}/patroni:2");
+        let swarm = kind.stack(Reach::Exec).led_by(1);
+        let operator = swarm.at("node-1");
+        operator.run(&["apply", "db", "--pin", &pin]).await.exit(0);
+        assert_eq!((tags(&swarm), updated(&operator).len()), (vec!["2".to_owned(); 3], 3));
+    }
+    let operator = stack(Reach::Exec).led_by(1).at("node-1");
+    says(&operator.run(&["plan", "db", "--pin", &format!("{HUB}/app:2")]).await.exit(2), "one image for each service");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_paused_cluster_is_not_touched() {
     for kind in KINDS {
         for reach in ALL {

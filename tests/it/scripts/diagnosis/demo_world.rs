@@ -37,10 +37,20 @@ async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
     let pin = |image: &str| format!("n1={REGISTRY}/pgedge/{image}");
     let (good, extension) = (pin("pgedge-postgres:17.10-spock5.0.10-standard-1"), pin("pg_trickle-ext:0.2.0"));
     let all: &[(&[&str], &[&str])] = &[
-        (&["ledger", "--pin", &good], &["equals-manifest", "newer-version", "will-be-overwritten"]),
+        (
+            &["ledger", "--pin", &good],
+            &["equals-manifest", "newer-version", "spock-replication", "will-be-overwritten", "writes-stop"],
+        ),
         (
             &["ledger", "--pin", &extension],
-            &["differs-from-manifest", "newer-version", "no-command", "will-be-overwritten"],
+            &[
+                "differs-from-manifest",
+                "newer-version",
+                "no-command",
+                "spock-replication",
+                "will-be-overwritten",
+                "writes-stop",
+            ],
         ),
         (&["ledger"], &["newer-version"]),
         (&["tickets"], &["newer-build", "newer-version"]),

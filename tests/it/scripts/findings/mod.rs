@@ -365,6 +365,7 @@ fn no_finding_is_left_out() {
         Code::DataEnds,
         Code::DcsDown,
         Code::StaleStart,
+        Code::SpockReplication,
         Code::ControlPlaneBusy,
         Code::ControlPlaneRefuses,
         Code::SpecFromFile,

@@ -19,6 +19,8 @@ pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};
 pub use symptom::{Symptom, short_error};
 
+use std::time::Duration;
+
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
 use super::next_step::step;
@@ -33,6 +35,8 @@ use crate::world::World;
 
 /// The most suspects that are named.
 const SUSPECTS: usize = 4;
+/// For how long an image may be to blame for a member of a database whose tasks run.
+const NEW_IMAGE: Duration = Duration::from_secs(24 * 3600);
 
 /// Diagnoses a service; `None` if it is well, had no failure lately, and no other fails for it.
 pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
@@ -90,6 +94,7 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
 fn for_member(world: &World, service: &Service, next: NextStep) -> NextStep {
     let all = || Command::rollback(&GroupKey::of(service).to_string());
     let has_new_image = service.rollback().is_none()
+        && service.last_update() >= world.heard.map(|now| now.before(NEW_IMAGE))
         && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
     let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
     match &next.command {

@@ -199,7 +199,7 @@ impl Trouble<'_> {
     pub(super) fn not_known(&self, suspects: &[Suspect<'_>]) -> Worded {
         let mut reasons: Vec<String> =
             suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
-        if reasons.is_empty() && self.began.is_forgotten {
+        if reasons.is_empty() && self.began.is_forgotten && !self.failures.is_empty() {
             reasons.push("Docker no longer shows when the trouble began.".to_owned());
         }
         let name = &self.service.name;

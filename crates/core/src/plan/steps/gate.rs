@@ -5,11 +5,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{Step, StepAction};
+use crate::swarm::databases::control_plane::{OpenTask, ReplicationRule};
 use crate::swarm::databases::labelled::LabelledMember;
 use crate::swarm::databases::patroni::{MemberRule, MemberService, NEW_PRIMARY};
 use crate::swarm::{NodeId, Probe, ProbeAnswer, ServiceId};
 use crate::text::{clean, join_names};
 use crate::time::span;
+
+/// How long the subscriptions have to replicate after a restart. The control plane reads them every 5 s.
+pub const STEADY_REPLICATION: Duration = Duration::from_secs(10);
 
 /// Something that decides whether a step may begin, or is done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +30,10 @@ pub enum PlannedGate {
     Ready(LabelledMember),
     /// The same for `pinnace.step-down`.
     StepDown(LabelledMember),
+    /// For each instance of pgEdge that the step restarts, if the control plane answers.
+    Replication(ReplicationRule),
+    /// The control plane would take a rollback for the success of its task, and go on to the next db node.
+    Cancel(OpenTask),
     Probe(Probe),
     Canary(Canary),
 }
@@ -53,6 +61,10 @@ impl PlannedGate {
     /// Returns its line in the plan, if it has one of its own.
     pub(super) fn describe(&self, step: &Step) -> Option<String> {
         match self {
+            Self::Patroni(rule) if rule.switches_over && step.via().is_some() => {
+                Some("the control plane switches the primary over; writes pause briefly".to_owned())
+            }
+            Self::Cancel(_) => Some("cancel the control plane's task, and wait until it has ended".to_owned()),
             Self::Patroni(rule) if rule.switches_over => {
                 let name =
                     rule.cluster.iter().find(|member| member.id == rule.service).map(|member| clean(&member.member));
@@ -79,7 +91,12 @@ impl PlannedGate {
                 };
                 Some(format!("canary: {tasks} of {} tasks first{probe}; {then}", step.effect.restarts))
             }
-            Self::Pull(_) | Self::Patroni(_) | Self::Ready(_) | Self::StepDown(_) | Self::Probe(_) => None,
+            Self::Pull(_)
+            | Self::Patroni(_)
+            | Self::Ready(_)
+            | Self::StepDown(_)
+            | Self::Replication(_)
+            | Self::Probe(_) => None,
         }
     }
 }
@@ -89,10 +106,10 @@ impl Step {
     pub(crate) fn add_gates(&mut self, gates: impl IntoIterator<Item = PlannedGate>) {
         self.gates.extend(gates);
         self.gates.sort_by_key(|gate| match gate {
-            PlannedGate::Pull(_) | PlannedGate::Leader { .. } => 0,
+            PlannedGate::Pull(_) | PlannedGate::Leader { .. } | PlannedGate::Cancel(_) => 0,
             PlannedGate::Ready(_) => 1,
             PlannedGate::Patroni(_) => 2,
-            PlannedGate::StepDown(_) => 3,
+            PlannedGate::StepDown(_) | PlannedGate::Replication(_) => 3,
             PlannedGate::Probe(_) => 4,
             PlannedGate::Canary(_) => 5,
         });
@@ -104,6 +121,10 @@ impl Step {
 
     pub fn members(&self) -> impl Iterator<Item = &MemberRule> {
         self.gates.iter().filter_map(|gate| if let PlannedGate::Patroni(rule) = gate { Some(rule) } else { None })
+    }
+
+    pub fn awaits_replication(&self) -> bool {
+        self.gates.iter().any(|gate| matches!(gate, PlannedGate::Replication(_)))
     }
 
     /// Returns the members with the label `pinnace.ready` that it stops.

@@ -371,9 +371,19 @@ impl Step {
         }
     }
 
+    /// Returns whether the control plane is to write into its spec what the service runs already.
+    pub(crate) fn only_edits_database_spec(&self) -> bool {
+        self.via().is_some() && self.image().is_some_and(ImageStep::keeps_image)
+    }
+
     /// Returns the request to the control plane that carries the step out.
     pub fn via(&self) -> Option<&Delegation> {
         if let StepKind::ControlPlane(step) = &self.kind { Some(&step.request) } else { None }
+    }
+
+    /// Returns whether the control plane's spec gets the image that the service has already, so that it likely keeps running.
+    pub(crate) fn only_corrects_spec(&self) -> bool {
+        self.via().is_some() && self.effect.may_keep
     }
 
     /// Returns the rule for the member of a Patroni cluster that the step restarts.
@@ -395,7 +405,10 @@ impl Step {
             lines.extend(request.describe());
         }
         if self.action.is_active() {
-            lines.extend(self.gates.iter().filter_map(|gate| gate.describe(self)));
+            let is_said = |gate: &gate::PlannedGate| {
+                matches!(gate, gate::PlannedGate::Cancel(_)) && before.is_some_and(|step| step.gates.contains(gate))
+            };
+            lines.extend(self.gates.iter().filter(|gate| !is_said(gate)).filter_map(|gate| gate.describe(self)));
         }
         lines
     }

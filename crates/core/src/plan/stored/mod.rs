@@ -156,7 +156,11 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     // The control plane takes part in the step, or a gate of format 3 that must not be left out.
     let has_party = format_3::prefixed(kind(step), step).is_some();
     let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
-    if step.finishes_update() {
+    let asks_control_plane = |gate: &PlannedGate| matches!(gate, PlannedGate::Replication(_) | PlannedGate::Cancel(_));
+    let is_guarded_request = step.via().is_some_and(|request| request.first.is_some() || step.member_rule().is_some());
+    if is_guarded_request || step.gates.iter().any(asks_control_plane) {
+        super::REPLICATION_VERSION
+    } else if step.finishes_update() {
         super::FINISH_VERSION
     } else if parks
         || step.verifies()
@@ -213,6 +217,7 @@ pub(super) fn identity(step: &Step) -> Value {
         all.extend(rule.allows_no_dcs.then(|| json!("allows-no-dcs")));
     }
     all.extend(step.via().map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file])));
+    all.extend(step.via().and_then(|request| request.first.as_ref()).map(|first| json!(first)));
     all.extend(format_3::binding_care(step));
     all.extend(step.gates.iter().filter(|gate| !format_3::holds(gate)).map(|gate| json!(gate)));
     all.into()

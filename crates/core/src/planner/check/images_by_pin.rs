@@ -46,7 +46,7 @@ pub(super) fn pinned_images<'a>(
         let effective = effective(group, doc, before, service, world, facts);
         let key = match &effective.origin {
             ImageOrigin::Pin(key) | ImageOrigin::Manifest(key) => Some(key.clone()),
-            ImageOrigin::FallBack | ImageOrigin::Runs => None,
+            ImageOrigin::Spec(_) | ImageOrigin::FallBack | ImageOrigin::Runs => None,
         };
         let cleared = if key.is_none() { before.effective(group, service).map(|(key, _)| key.clone()) } else { None };
         if key.is_none() && cleared.is_none() {
@@ -103,7 +103,7 @@ impl PinnedImage<'_> {
         }
         // An image that a service only keeps after its pin was cleared is not checked as a pin.
         if let (Some(image), false) = (&self.image, self.effective.origin == ImageOrigin::Runs) {
-            let by = if matches!(self.effective.origin, ImageOrigin::Pin(_)) {
+            let by = if matches!(self.effective.origin, ImageOrigin::Pin(_) | ImageOrigin::Spec(_)) {
                 ImageCheckReason::Pin(doc)
             } else {
                 ImageCheckReason::Manifest(doc)

@@ -94,9 +94,19 @@ pub struct SpannedFinding {
 
 /// Checks a pin document and returns its findings, ordered by position in the text, then by severity.
 pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<SpannedFinding> {
-    let before = in_force(group, world);
-    let mut found = pin_text::check(group, doc, &before, world);
-    for pinned in pinned_images(group, doc, &before, world, facts) {
+    edit(group, &in_force(group, world), doc, world, facts)
+}
+
+/// Does the same for a document that replaces the pins of `before`.
+pub(super) fn edit(
+    group: &GroupKey,
+    before: &PinDoc,
+    doc: &PinDoc,
+    world: &World,
+    facts: &Facts,
+) -> Vec<SpannedFinding> {
+    let mut found = pin_text::check(group, doc, before, world);
+    for pinned in pinned_images(group, doc, before, world, facts) {
         for finding in pinned.findings(group, doc, world, facts) {
             let mut at = pinned.place(doc);
             if let Some((mistake, _)) = pinned.mistake {
@@ -143,9 +153,18 @@ pub fn blocks(image: &ImageRef, fact: &Fact<crate::image::registry::ResolvedImag
 ///
 /// More queries can follow an answer: the description of an image, for example, is queried by its digest.
 pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
-    let before = in_force(group, world);
+    edit_queries(group, &in_force(group, world), doc, world, facts)
+}
+
+pub(super) fn edit_queries(
+    group: &GroupKey,
+    before: &PinDoc,
+    doc: &PinDoc,
+    world: &World,
+    facts: &Facts,
+) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
-    let images = pinned_images(group, doc, &before, world, facts);
+    let images = pinned_images(group, doc, before, world, facts);
     let has_versions =
         images.iter().any(|pinned| pinned.effective.asking || pinned.services.iter().copied().any(is_postgres));
     if has_versions || doc.pins.values().any(|text| text == MANIFEST) {

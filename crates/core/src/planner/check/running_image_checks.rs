@@ -9,7 +9,7 @@ use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, Look
 use crate::pins::PinDoc;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::{ImageRef, apart};
-use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
+use crate::swarm::{GroupKey, GroupKind, Service, ServiceMode, is_postgres};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::grouped;
@@ -40,7 +40,10 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         found.extend(case.each(|service| tags::gone(&image, facts, up(service))));
         // There is no digest to pin, and nothing to pull, if the registry does not have the image.
         if !facts.is_gone(&image.text) {
-            found.extend(case.each(|_| by_tag(&image)));
+            // pgEdge's control plane deploys no digests, and would take one away.
+            found.extend(
+                case.each(|service| by_tag(&image).filter(|_| GroupKey::of(service).kind != GroupKind::Database)),
+            );
         }
         let mut unpinned = ImageCheckInput { services: case.services.clone(), ..case };
         unpinned.services.retain(|service| in_force.effective(group, service).is_none());

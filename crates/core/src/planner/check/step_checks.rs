@@ -9,11 +9,13 @@ use super::{
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::{last_deploy_of, redone};
 use crate::image::registry::{FactQuery, Facts};
-use crate::plan::{ImageStep, PaceMeans, PlanKind, Step, StepAction, UpdateOrderOption, has_start_first};
+use crate::pins;
+use crate::plan::{Goal, ImageStep, PaceMeans, PlanKind, Step, StepAction, UpdateOrderOption, has_start_first};
 use crate::planner::{Draft, Inputs, about};
+use crate::reference::digest_of;
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
-use crate::text::command::Command;
+use crate::text::command::{Command, Flag};
 use crate::text::quoted;
 use crate::timeline::{JobState, Workload};
 
@@ -38,6 +40,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             checked.findings.extend(other_causes::check(world, service, step, is_rollback));
         }
         let Some(image) = step.image() else { continue };
+        checked.findings.extend(overwritten(input, draft, step, image, result));
         checked.findings.extend(circumstances(input, step, image, result, &loads));
         checked.findings.extend(spock::check(input, draft, step, service));
         if input.kind == PlanKind::Pin
@@ -143,15 +146,47 @@ fn circumstances(
         finding.hint =
             format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
     }
-    // The control plane does not overwrite what it was asked for.
-    if step.via().is_none() {
-        found.extend(planned_update::owner(input.group, service, &target));
-    }
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
         let message = "if the stack file has the settings that this undoes, correct them there too, or the next deploy brings them back";
         found.push(input.finding(Severity::Info, Code::WillBeOverwritten, message));
     }
     found
+}
+
+/// Names the tool that will undo a step. Where a control plane answers, it offers that instead of the JSON for it.
+fn overwritten(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    step: &Step,
+    edit: &ImageStep,
+    service: &Service,
+) -> Option<Finding> {
+    let target = redone(&service.editable_fields, &edit.edits, &edit.to.image);
+    // The control plane does not overwrite what it was asked for.
+    let said = planned_update::owner(input.group, service, &target).filter(|_| step.via().is_none())?;
+    let image = &target.image;
+    let Some(managed) = draft.managed.filter(|managed| managed.takes_images()) else { return Some(said) };
+    let is_of_manifest = || {
+        input
+            .facts
+            .versions()
+            .known()
+            .zip(ImageRef::parse(image).ok())
+            .is_some_and(|(all, image)| all.of_image(&image).is_some())
+    };
+    let undoes = match managed.layout.pin(service) {
+        Some(pin) if pins::means(pin, image) => return None,
+        // Only the control plane writes an image without a digest.
+        None if input.is_rollback() && digest_of(image).is_none() => return None,
+        None if is_of_manifest() => "may undo",
+        _ => "undoes",
+    };
+    let hint = match input.goal {
+        Goal::Pins { .. } => Flag::ViaControlPlane + " makes it last",
+        _ => "afterwards, " + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last",
+    };
+    let message = format!("the control plane's next task {undoes} this change");
+    Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
 }
 
 /// Returns a target in the form that its registry was asked about: a redeploy asks for the tag, and posts tag and digest.

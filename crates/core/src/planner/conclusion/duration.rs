@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::plan::Step;
+use crate::plan::{STEADY_REPLICATION, Step};
 use crate::planner::order::precautions::has_health_check;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::databases::patroni::NEW_PRIMARY;
@@ -17,6 +17,9 @@ const START: Duration = Duration::from_secs(1);
 
 /// The time that a member of a database takes to stream, and again for a switchover.
 const MEMBER: Duration = Duration::from_secs(5);
+/// What pgEdge's control plane takes for an instance that it restarts, and to read its state before (0.10: 25 to 45 s, and 13 s).
+const INSTANCE: Duration = Duration::from_secs(35);
+const REFRESH: Duration = Duration::from_secs(15);
 
 /// Returns the number of batches in which a policy replaces so many tasks.
 pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
@@ -48,6 +51,12 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         let stops = step.effect.restarts + step.effect.ends > 0;
         return if stops { STOP + start } else { start };
     };
+    if step.via().is_some() {
+        // Each db node has a task of its own.
+        let instances = step.member_rule().map_or(1, |rule| u32::try_from(rule.cluster.len()).unwrap_or(1).max(1));
+        let restart = if step.only_corrects_spec() { Duration::ZERO } else { INSTANCE + of_member(step) };
+        return REFRESH / instances + restart;
+    }
     let policy = &service.policy;
     let batches = batches(policy, step.effect.restarts);
 
@@ -72,10 +81,12 @@ pub(super) fn monitor_period(step: &Step, service: Option<&Service>, world: &Wor
 
 /// Estimates what the gates of a cluster add to a restart.
 fn of_member(step: &Step) -> Duration {
-    match step.member_rule() {
-        Some(rule) if rule.switches_over && step.tries_build() => MEMBER * 2 + NEW_PRIMARY,
-        Some(rule) if rule.switches_over => MEMBER * 2,
-        _ if step.is_member() => MEMBER,
-        _ => Duration::ZERO,
-    }
+    let replication = if step.awaits_replication() { STEADY_REPLICATION } else { Duration::ZERO };
+    replication
+        + match step.member_rule() {
+            Some(rule) if rule.switches_over && step.tries_build() && step.via().is_none() => MEMBER * 2 + NEW_PRIMARY,
+            Some(rule) if rule.switches_over => MEMBER * 2,
+            _ if step.is_member() => MEMBER,
+            _ => Duration::ZERO,
+        }
 }

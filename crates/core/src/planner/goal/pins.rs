@@ -36,10 +36,10 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
         pin(input, draft, service, &after);
     }
     if !touched.is_empty() {
-        draft.wants.extend(check::queries(input.group, &after, input.world, input.facts));
+        draft.wants.extend(check::edit_queries(input.group, before, &after, input.world, input.facts));
     }
     let beside = !before.same_beside(&after);
-    for placed in check::document(input.group, &after, input.world, input.facts) {
+    for placed in check::edit(input.group, before, &after, input.world, input.facts) {
         let is_edited = beside || placed.key.is_none_or(|key| before.pins.get(&key) != after.pins.get(&key));
         if is_edited || placed.finding.services.iter().any(|service| touched.contains(service)) {
             draft.findings.push(placed.finding);
@@ -55,7 +55,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     let floating = doc.rules_for(input.group, service).floating.unwrap_or(false);
     let version = effective.version.clone().unwrap_or_default();
     let reason = match &effective.origin {
-        ImageOrigin::Pin(key) => Note::Pinned(key.clone()),
+        ImageOrigin::Pin(key) | ImageOrigin::Spec(key) => Note::Pinned(key.clone()),
         ImageOrigin::Manifest(key) => Note::PinnedToManifest(key.clone(), version),
         ImageOrigin::FallBack => Note::FallsBackToManifest(version),
         ImageOrigin::Runs => Note::Unpinned,

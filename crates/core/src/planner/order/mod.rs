@@ -10,6 +10,7 @@ mod no_way_back;
 pub(super) mod patroni;
 mod patroni_start;
 pub(crate) mod precautions;
+mod replication;
 mod uses;
 mod waves;
 
@@ -29,6 +30,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     precautions::add_precautions(input, draft);
     patroni::guard_members(input, draft);
     patroni_start::start_members(input, draft);
+    replication::guard_database(input, draft);
     labelled_members::guard_labelled_members(input, draft);
     clients::watch_clients(input, draft);
     waves::form_waves(input, draft);

@@ -40,7 +40,7 @@ pub(crate) fn survey<'a>(
             draft.findings.push(input.finding(Severity::Error, Code::PatroniUnreachable, message).hint("plan again"));
             None
         }
-        report => Some((report.survey()?.clone(), services)),
+        report => Some((input.world.with_instances(group, report.survey()?.clone()), services)),
     }
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn survey<'a>(
 pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let all = interruptions(input, draft).into_iter();
     let stopped = all.filter(|interruption| {
-        interruption.stops_member() && interruption.at_once > 0 && draft.steps[interruption.at].via().is_none()
+        interruption.stops_member() && interruption.at_once > 0 && !draft.steps[interruption.at].only_corrects_spec()
     });
     let stopped: Vec<(usize, &Service)> = stopped.map(|interruption| (interruption.at, interruption.service)).collect();
     let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
@@ -88,6 +88,8 @@ fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let own = rule(step)?;
         let is_peer = |other: &MemberRule| other.db_node() == own.db_node();
         let works = rules.iter().filter(|other| is_peer(other)).all(|peer| peer.role >= PlannedRole::Replica);
+        // The requests to the control plane have their order.
+        let works = works || step.via().is_some();
         Some((works, rules.iter().position(is_peer), place(input.kind, own.role)))
     });
 }
@@ -118,7 +120,10 @@ fn guard_cluster(
     let at_zero = members_at_any_scale(input.members()).into_iter().filter(is_stopped).count();
     members.sort_by_key(|taken| place(input.kind, PlannedRole::of(cluster, taken.member)));
     for (nth, one) in members.iter().enumerate() {
-        let role = PlannedRole::of(cluster, one.member);
+        let role = match PlannedRole::of(cluster, one.member) {
+            PlannedRole::LastPrimary if services.len() == 1 => PlannedRole::Broken,
+            role => role,
+        };
         // A member without replicas is none any more.
         let is_gone = |id: Option<&ServiceId>| {
             input.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
@@ -155,7 +160,11 @@ fn guard_cluster(
     if !members.is_empty() && (!is_drain || has_primary) {
         let names: Vec<&str> = members.iter().map(|taken| taken.member.title.as_str()).collect();
         let is_all = members.len() == services.len();
-        draft.findings.push(rule_in_words(input, draft, survey, silence, join_names(&names, NAMED), is_all));
+        let subject = cluster.db_node.clone().unwrap_or_else(|| join_names(&names, NAMED));
+        let is_lone = cluster.db_node.is_some() && services.len() == 1;
+        if silence.is_some() || !is_lone {
+            draft.findings.push(rule_in_words(input, draft, survey, silence, subject, is_all));
+        }
     }
 }
 
@@ -210,7 +219,8 @@ fn foresee(
     let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
     let name = draft.steps[one.at].name.clone();
     let about = |severity, code, message: &str| {
-        Finding::new(severity, code, one.member.title.clone(), message).on([name.clone()])
+        let subject = cluster.db_node.as_ref().filter(|_| cluster.members.len() == 1).unwrap_or(&one.member.title);
+        Finding::new(severity, code, subject.clone(), message).on([name.clone()])
     };
     let mut way = then.way(rule, &situation);
     if is_tolerant && !goes_back && !is_drain {
@@ -250,15 +260,19 @@ fn rule_in_words(
     if let Some(why) = silence {
         let instead = if stops_for_good(input) {
             "no switchover can be made"
+        } else if draft.is_delegated() {
+            "the control plane keeps the order, and it is not checked that replicas stream"
         } else {
             "replication cannot be checked, so the change pauses after each member"
         };
         let message = format!("Patroni cannot be reached ({why}): {instead}");
         let hint =
             format!("set the label `{PATRONI_LABEL}` (`port=N,tls`), or look at `patronictl list` before each member");
-        return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
+        let severity = if draft.is_delegated() { Severity::Info } else { Severity::Warning };
+        return Finding::new(severity, Code::PatroniUnreachable, subject, message).hint(hint);
     }
     let rule = match input.kind {
+        _ if draft.is_delegated() => "each must stream, or the task is cancelled and the db node rolled back",
         PlanKind::Nodes if draft.steps.iter().any(Step::labels_node) => {
             "the primary is switched over to a replica that streams; if that fails, the labels stay"
         }

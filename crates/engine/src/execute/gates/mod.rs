@@ -3,6 +3,7 @@
 //! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the ticket.
 
 mod canary;
+mod cancel;
 mod earlier_run;
 mod first_start;
 mod kept_build;
@@ -12,6 +13,7 @@ mod peers;
 mod probe;
 mod pull;
 mod ready;
+mod replication;
 mod step_down;
 mod two_servers;
 
@@ -80,6 +82,8 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
         PlannedGate::Leader { leader } => Box::new(leader::LeaderGate(leader)),
         PlannedGate::Ready(rule) => Box::new(ready::ReadyGate::new(rule)),
         PlannedGate::StepDown(rule) => Box::new(step_down::StepDownGate(rule)),
+        PlannedGate::Replication(rule) => Box::new(replication::ReplicationGate::new(rule)),
+        PlannedGate::Cancel(task) => Box::new(cancel::CancelGate(task)),
         PlannedGate::Probe(probe) => Box::new(probe::ProbeGate::new(probe)),
         PlannedGate::Canary(canary) => Box::new(canary::CanaryGate::new(canary)),
     }

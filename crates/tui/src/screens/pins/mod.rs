@@ -332,13 +332,16 @@ impl Screen for PinsState {
         match action {
             Action::Edit if is_table => self.table.choose(model),
             Action::PinNewest => local_if(self.table.offer(row?).is_some(), action, Unavailable::NothingNewer),
-            Action::Unpin => local_if(row?.own_pin(&text.doc).is_some(), action, Unavailable::NoOwnPin),
+            Action::Unpin => {
+                let (row, in_spec) = (row?, text.in_spec(&model.clusters[self.cluster].world, &self.group));
+                local_if(row.own_pin(&text.doc).or(row.own_pin(&in_spec)).is_some(), action, Unavailable::NoOwnPin)
+            }
             Action::PinSameTag => {
                 row?;
                 local_if(self.table.same_tag_edits(model).len() > 1, action, Unavailable::NoSameRepository)
             }
             Action::Undo | Action::Redo | Action::LeaveEditor if is_table => Err(Unavailable::NotHere),
-            Action::Revert if !text.is_edited() && text.refreshed.is_empty() => Err(Unavailable::NotEdited),
+            Action::Revert if !text.is_edited() && text.named.is_empty() => Err(Unavailable::NotEdited),
             Action::Complete | Action::SelectTag if self.mode != PinsMode::Editing => Err(Unavailable::NotHere),
             Action::Complete => self.choose_for_line(text, model),
             Action::SelectTag if on_cursor_line(text).is_none() => Err(Unavailable::NoImage),
@@ -431,7 +434,7 @@ impl Screen for PinsState {
         use Action as A;
         let login = model.clusters[self.cluster].facts.refused().next().map(|_| A::Login);
         let keys: &[Action] = match self.mode {
-            PinsMode::Table if self.text().is_some_and(EditedPins::is_edited) => {
+            PinsMode::Table if self.text().is_some_and(|text| text.is_edited() || !text.named.is_empty()) => {
                 &[A::Plan, A::Edit, A::PinNewest, A::Unpin, A::Revert, A::PinSameTag]
             }
             PinsMode::Table => &[A::Edit, A::PinNewest, A::Unpin, A::Plan, A::PinView, A::PinSameTag],
@@ -647,7 +650,7 @@ fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) 
     text.editor.replace(&text.start.clone());
     text.editor.jump(cursor.0, cursor.1);
     text.from_draft = None;
-    text.refreshed.clear();
+    text.named.clear();
     flush(screen, effects);
     model.say(Severity::Info, "your edits are discarded", "");
 }

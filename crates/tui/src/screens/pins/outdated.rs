@@ -81,7 +81,7 @@ impl OutdatedState {
                 ..EditedPins::open(in_force, in_force.unwrap_or_default(), &SavedDraft::None)
             };
             match self.table.drafts.get_mut(group) {
-                Some(text) if text.is_edited() || !text.refreshed.is_empty() => drop(text.follow(in_force)),
+                Some(text) if text.is_edited() || !text.named.is_empty() => drop(text.follow(in_force)),
                 Some(text) if text.in_force_text.as_deref() == in_force => {}
                 _ => drop(self.table.drafts.insert(group.clone(), fresh())),
             }
@@ -97,7 +97,7 @@ impl OutdatedState {
             self.table.drafts.get(&row.group).and_then(|text| row.own_pin(&text.in_force)).map(str::to_owned);
         self.table.write(model, row, in_force.as_deref());
         if let Some(text) = self.table.drafts.get_mut(&row.group) {
-            text.refreshed.remove(row.key_in(&text.doc));
+            text.named.remove(row.key_in(&text.doc));
         }
     }
 

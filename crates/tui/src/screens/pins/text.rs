@@ -82,8 +82,8 @@ pub struct EditedPins {
     pub(crate) has_news: bool,
     /// The number of checks so far.
     pub(crate) checks: usize,
-    /// The pins that are to take the new build of their tag, which their text does not show.
-    pub(crate) refreshed: BTreeSet<PinScope>,
+    /// The edits that the text does not show: pins that are to take the new build of their tag, and cleared pins of a database's spec.
+    pub(crate) named: BTreeSet<PinScope>,
     /// Set if the images that run now are not looked up.
     pub(crate) spares_running_images: bool,
 }
@@ -135,10 +135,19 @@ impl EditedPins {
         !self.editor.is(&self.start)
     }
 
+    /// Returns the pins of a database's spec that the edits leave.
+    pub(super) fn in_spec(&self, world: &World, group: &GroupKey) -> PinDoc {
+        let mut spec = pinning::spec_pins(world, group);
+        spec.pins.retain(|key, _| !self.named.contains(key) || self.doc.pins.contains_key(key));
+        spec
+    }
+
     /// Returns the goal that applies the text. `named` are the pins that the operator set or cleared one by one, as with `--pin`.
     pub(super) fn goal(&self, world: &World, group: &GroupKey, named: impl Iterator<Item = PinScope>) -> Goal {
-        let named = named.chain(self.refreshed.iter().cloned()).flat_map(|key| pinning::synonyms(world, group, &key));
-        let set = named.filter(|key| self.doc.pins.contains_key(key) || self.in_force.pins.contains_key(key));
+        let named = named.chain(self.named.iter().cloned()).flat_map(|key| pinning::synonyms(world, group, &key));
+        let in_spec = pinning::spec_pins(world, group);
+        let set =
+            named.filter(|key| [&self.doc, &self.in_force, &in_spec].iter().any(|doc| doc.pins.contains_key(key)));
         Goal::Pins { group: group.clone(), text: self.editor.text(), set: set.collect() }
     }
 

@@ -519,6 +519,7 @@ impl Screen for PlanState {
             (Action::Apply, !is_idle && self.each().all(|plan| plan.fresh != Freshness::Incomplete)),
             (Action::Acknowledge, !is_idle && self.warnings == AcknowledgementState::Missing),
             (Action::AcceptUnverified, self.unchecked == AcknowledgementState::Missing),
+            (Action::Via, has_finding(Code::WillBeOverwritten) && !self.is_delegated()),
             (Action::ToggleFold, self.chosen_part().is_some()),
             (Action::MarkAll, true),
             (Action::WholeDeploy, has_finding(Code::SameDeploy) && !self.options.rollback.whole_deploy),

@@ -3,7 +3,7 @@
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{
-    Goal, PaceChoice, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first,
+    Goal, PaceChoice, Plan, PlanKind, Step, StepAction, UpdateOrderOption, forbids_start_first, needs_stop_first,
 };
 use pinnace_core::planner::forbids_canary;
 use pinnace_core::reference::ImageRef;
@@ -61,7 +61,8 @@ pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, St
 /// Checks whether the chosen step can change places with its neighbour.
 fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let plan = &screen.shown.plan;
-    let why = if plan.steps.iter().any(|step| step.via().is_some() || step.role().is_some()) {
+    let has_peers = |step: &Step| step.member_rule().is_some_and(|rule| rule.cluster.len() > 1);
+    let why = if plan.steps.iter().any(|step| step.via().is_some() || has_peers(step)) {
         "the database decides the order of this plan"
     } else if plan.kind == PlanKind::Nodes {
         "the order of a plan for nodes is fixed"

@@ -147,6 +147,8 @@ pub(super) const ALL: &[Case] = &[
     Case {
         code: "roles-unknown",
         weight: "info",
+        world: "[[service]]\nname = 'postgres-n2-b'\nimage = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2'\n\
+            labels = { 'pgedge.component' = 'postgres', 'pgedge.database.id' = 'storefront', 'pgedge.node.name' = 'n2' }\n",
         pins: "image = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-custom-1'\n",
         fine: "[node.n1]\nimage = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-custom-1'\n",
         at: At::Plan,

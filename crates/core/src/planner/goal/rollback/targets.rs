@@ -483,8 +483,10 @@ fn seq(input: &Inputs<'_>, change: &ChangeId) -> u64 {
     input.history.find(change).map_or(0, |entry| entry.ticket.seq)
 }
 
+/// A subscription that is down does not show at which of its ends the fault is.
 fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
+        && !input.world.membership(service).is_some_and(|member| member.is_about_replication)
 }
 
 /// Returns whether the rollback of a stack leaves a service alone because another one is to blame.

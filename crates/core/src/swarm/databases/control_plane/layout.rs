@@ -47,6 +47,12 @@ impl ImageLayout {
         self.services.get(service.label(SERVICE_ID)?)?.as_deref()
     }
 
+    /// Iterates over the images that it names, at any level.
+    pub(super) fn images(&self) -> impl Iterator<Item = &str> {
+        let of_nodes = self.nodes.values().map(|node| &node.image);
+        of_nodes.chain(self.services.values()).chain([&self.image]).flatten().map(String::as_str)
+    }
+
     /// Returns whether both give each db node and service the same. The control plane itself moves versions between the levels.
     pub fn means_as(&self, other: &Self) -> bool {
         (&self.image, &self.services) == (&other.image, &other.services)

@@ -1,6 +1,5 @@
 //! The edit of a database's spec. An update replaces the whole spec, and deletes each db node and service that it leaves out. So
-//! what is posted is always the spec that was just read; a file only gives back what reading loses: the secrets in the `config` of
-//! services, which only 0.11 and later keep by themselves, and `memory`, which comes back rounded.
+//! what is posted is always the spec that was just read.
 
 use serde_json::{Value, json};
 
@@ -11,13 +10,11 @@ use crate::text::hash::sorted_hash;
 
 const OPTIONS: &str = "orchestrator_opts";
 const VERSION: &str = "postgres_version";
-/// Keys of a service's `config` that only its creation takes.
-const INITIAL: [&str; 2] = ["init_token", "init_users"];
 
 /// A spec as it was read. It has no `Debug`: once completed, it holds secrets.
 #[derive(Clone)]
 pub struct DatabaseSpec {
-    spec: Value,
+    pub(super) spec: Value,
     tenant: Value,
 }
 
@@ -38,7 +35,7 @@ fn with_image(options: &Value, image: Option<&str>) -> Value {
 }
 
 /// Sets a key of an object, or removes it.
-fn put(part: &mut Value, key: &str, value: Option<Value>) {
+pub(super) fn put(part: &mut Value, key: &str, value: Option<Value>) {
     if let Some(object) = part.as_object_mut() {
         match value {
             Some(value) => object.insert(key.to_owned(), value),
@@ -52,7 +49,7 @@ fn set_image(part: &mut Value, image: Option<&str>) {
     put(part, OPTIONS, Some(options).filter(|options| *options != json!({ "swarm": {} })));
 }
 
-fn each<'a>(spec: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
+pub(super) fn each<'a>(spec: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> + use<'a> {
     spec.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten()
 }
 
@@ -101,8 +98,35 @@ impl DatabaseSpec {
         }
     }
 
-    /// Returns the hash of all but the layout.
+    /// Returns the names of its db nodes, in their order.
+    pub(super) fn order(&self) -> Vec<String> {
+        entries(&self.spec["nodes"]).iter().map(|node| text(&node["name"])).collect()
+    }
+
+    fn sorted_by<K: Ord>(mut self, key: impl Fn(String) -> K) -> Self {
+        if let Some(nodes) = self.spec.get_mut("nodes").and_then(Value::as_array_mut) {
+            nodes.sort_by_key(|node| key(text(&node["name"])));
+        }
+        self
+    }
+
+    /// Moves a db node to the front.
+    #[must_use]
+    pub fn with_first(self, db_node: Option<&str>) -> Self {
+        self.sorted_by(|name| Some(name.as_str()) != db_node)
+    }
+
+    /// Returns the hash of all but the layout and the order of the db nodes.
     pub fn rest(&self) -> String {
+        self.clone().sorted_by(|name| name).rest_in_order()
+    }
+
+    /// Returns whether it is the same but for those. Plans before format 10 have a hash that includes the order.
+    pub fn has_rest(&self, hash: &str) -> bool {
+        self.rest() == hash || self.rest_in_order() == hash
+    }
+
+    fn rest_in_order(&self) -> String {
         let mut bare = self.layout();
         bare.image = None;
         bare.postgres_version.clear();
@@ -138,116 +162,13 @@ impl DatabaseSpec {
     pub(super) fn uses_host(&self, id: &Value) -> bool {
         entries(&self.spec["nodes"]).iter().any(|node| entries(&node["host_ids"]).contains(id))
     }
-
-    /// Lists what posting the spec as it was read may lose.
-    pub fn losses(&self, keeps_secrets: bool) -> Vec<String> {
-        let services = entries(&self.spec["services"]).iter().filter(|_| !keeps_secrets);
-        let secrets = services.map(|service| format!("the secrets of service {}", text(&service["service_id"])));
-        let mut parts = entries(&self.spec["nodes"]).iter().chain(entries(&self.spec["services"])).chain([&self.spec]);
-        secrets.chain(parts.any(|part| part["memory"].is_string()).then(|| "the exact `memory`".to_owned())).collect()
-    }
-
-    /// Takes what reading loses from the operator's complete spec, alone or in a request.
-    ///
-    /// # Errors
-    /// If the file lacks a part of the spec, or describes another state of it.
-    pub fn complete(&mut self, file: &Value, keeps_secrets: bool) -> Result<SpecCompletion, String> {
-        if file.get("state").is_some() || file.get("database").is_some() {
-            return Err("it is an answer of the control plane, which lacks the secrets too".to_owned());
-        }
-        let file = file.get("spec").unwrap_or(file);
-        if file["database_name"] != self.spec["database_name"] {
-            return Err(format!("its `database_name` is not `{}`", text(&self.spec["database_name"])));
-        }
-        let mut taken = Vec::from_iter(take_memory(&mut self.spec, file, "the database")?);
-        let mut lacks_secrets = false;
-        for (list, key, word) in [("nodes", "name", "db node"), ("services", "service_id", "service")] {
-            for part in each(&mut self.spec, list) {
-                let name = format!("{word} {}", text(&part[key]));
-                let given = entries(&file[list]).iter().find(|given| given[key] == part[key]);
-                let given = given.ok_or_else(|| format!("it lacks {name}"))?;
-                taken.extend(take_memory(part, given, &name)?);
-                if list == "services" && !keeps_secrets {
-                    let secrets = take_config(part, given, &name)?.join(", ");
-                    lacks_secrets |= secrets.is_empty();
-                    taken.push(format!("{} of {name}", if secrets.is_empty() { "no secret" } else { &secrets }));
-                }
-            }
-        }
-        Ok(SpecCompletion { taken, lacks_secrets })
-    }
-}
-
-/// What the operator's file added to a spec that was read.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct SpecCompletion {
-    /// Names only, never values.
-    pub(crate) taken: Vec<String>,
-    /// Set if it has no secret for one of the services.
-    pub(crate) lacks_secrets: bool,
-}
-
-fn take_memory(part: &mut Value, given: &Value, name: &str) -> Result<Option<String>, String> {
-    let Some(read) = part["memory"].as_str() else { return Ok(None) };
-    let exact = given["memory"].as_str().ok_or_else(|| format!("it lacks the `memory` of {name}"))?;
-    // The answer has two or three digits.
-    if bytes(read).zip(bytes(exact)).is_none_or(|(read, exact)| read.abs_diff(exact) > read / 16) {
-        return Err(format!(
-            "the `memory` of {name} is {} there, and about {} now",
-            text(&exact.into()),
-            text(&read.into())
-        ));
-    }
-    put(part, "memory", Some(exact.into()));
-    Ok(Some(format!("`memory` of {name}")))
-}
-
-/// Reads a size; the control plane also takes `500M` and `2Gi`.
-fn bytes(text: &str) -> Option<u64> {
-    crate::text::size::read(text).or_else(|| crate::text::size::read(&format!("{text}B")))
-}
-
-fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<Vec<String>, String> {
-    let mut config = given["config"].clone();
-    for key in INITIAL {
-        put(&mut config, key, None);
-        if let Some(read) = service.get_mut("config") {
-            put(read, key, None);
-        }
-    }
-    let mut added = Vec::new();
-    compare(&service["config"], &config, &mut added)
-        .map_err(|key| format!("`{key}` of {name} differs from the current value"))?;
-    if config.is_object() {
-        put(service, "config", Some(config));
-    }
-    Ok(added)
-}
-
-/// Checks that `given` has all that was `read`, and lists the keys that it adds. `Err` holds the key that differs.
-fn compare(read: &Value, given: &Value, added: &mut Vec<String>) -> Result<(), String> {
-    match (read, given) {
-        (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {
-            let new = given.as_object().into_iter().flatten().filter(|(key, _)| read.get(key).is_none());
-            added.extend(new.map(|(key, _)| format!("`{}`", text(&key.as_str().into()))));
-            read.as_object().into_iter().flatten().try_for_each(|(key, value)| {
-                let name = |inner: String| if inner == "config" { text(&key.as_str().into()) } else { inner };
-                compare(value, &given[key], added).map_err(name)
-            })
-        }
-        (Value::Array(read), Value::Array(given)) if read.len() == given.len() => {
-            read.iter().zip(given).try_for_each(|(read, given)| compare(read, given, added))
-        }
-        _ if read == given => Ok(()),
-        _ => Err("config".to_owned()),
-    }
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn read() -> DatabaseSpec {
+    pub(crate) fn read() -> DatabaseSpec {
         let spec = json!({"database_name": "shop", "postgres_version": "17.9", "spock_version": "5", "memory": "2.1 GB",
             "of_a_later_version": 1, "orchestrator_opts": {"swarm": {"extra_labels": {"a": "b"}}},
             "nodes": [{"name": "n1", "host_ids": ["h1"]}, {"name": "n2", "host_ids": ["h2"]}],
@@ -265,6 +186,8 @@ mod tests {
         assert_eq!((&request["tenant_id"], &request["spec"]["of_a_later_version"]), (&json!("t"), &json!(1)));
         let posted = DatabaseSpec::of(&request).unwrap();
         assert_eq!((posted.layout(), posted.rest()), (layout, read().rest()));
+        let turned = posted.with_first(Some("n2"));
+        assert!(turned.order() == ["n2", "n1"] && turned.has_rest(&read().rest()));
     }
 
     #[test]
@@ -273,31 +196,5 @@ mod tests {
         let spec = json!({"spec": {"orchestrator_opts": image, "nodes": [{"name": "n1"}]}});
         let layout = DatabaseSpec::of(&spec).unwrap().layout();
         assert_eq!((layout.postgres_version.as_str(), layout.spock_version.as_str()), ("17.12", "6"));
-    }
-
-    #[test]
-    fn a_file_gives_back_secrets_and_limits_and_nothing_else() {
-        let mut file = read().spec;
-        file["memory"] = json!("2GiB");
-        file["port"] = json!(1);
-        file["services"][0]["config"] = json!({"init_token": "t", "pipelines": [{"model": "m", "api_key": "k"}]});
-        let mut spec = read();
-        assert_eq!(
-            spec.complete(&file, false).unwrap().taken,
-            ["`memory` of the database", "`api_key` of service rag"]
-        );
-        assert_eq!(spec.spec["services"][0]["config"], json!({"pipelines": [{"model": "m", "api_key": "k"}]}));
-        assert_eq!((&spec.spec["memory"], &spec.spec["port"]), (&json!("2GiB"), &Value::Null));
-        for (pointer, value, why) in [
-            ("/memory", json!("1GiB"), "about 2.1 GB now"),
-            ("/nodes", json!([{"name": "n1"}]), "lacks db node n2"),
-            ("/services", json!([]), "lacks service rag"),
-            ("/services/0/config/pipelines/0/model", json!("other"), "`model` of service rag"),
-            ("/database_name", json!("other"), "is not `shop`"),
-        ] {
-            let mut file = file.clone();
-            *file.pointer_mut(pointer).unwrap() = value;
-            assert!(read().complete(&file, false).unwrap_err().contains(why), "{pointer}");
-        }
     }
 }

@@ -44,7 +44,7 @@ pub struct MemberRule {
 
 impl MemberRule {
     /// Returns its db node, if it is an instance of pgEdge.
-    pub(crate) fn db_node(&self) -> Option<&str> {
+    pub fn db_node(&self) -> Option<&str> {
         self.cluster.first()?.db_node.as_deref()
     }
 }

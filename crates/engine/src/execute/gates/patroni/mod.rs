@@ -16,11 +16,13 @@ use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, MemberSer
 use pinnace_core::swarm::databases::{Effort, Situation};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::PATRONI_LABEL;
+use pinnace_core::text::command::{Command, Flag};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use self::new_primary::NewPrimary;
 use self::recovery::Recovery;
-use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
+use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later, goes_back};
 use super::{Gate, Ruled, Ruling, Sight};
 use crate::databases::{JobName, Patroni, Switchover};
 use crate::execute::lease::LeaseLost;
@@ -186,8 +188,14 @@ impl PatroniGate {
         // An earlier owner of the change may have made the planned switchover.
         let has_led = now.has_switched || (self.rule.switches_over && turn.direction == Direction::Forward);
         let is_rejoining = has_led && seen.as_ref().is_ok_and(|cluster| cluster.is_rejoining(&self.rule.service, &now));
+        // pgEdge's control plane keeps the order and switches over, but does not ask whether the cluster is whole.
+        let is_delegated = turn.step.via().is_some() && turn.direction == Direction::Forward;
         let problem = match seen {
             Err(_) if is_beyond_harm => return Ok(Ruling::Pass),
+            Err(_) if is_delegated => {
+                run.progress.answered.insert(Concern::WithoutPatroni(turn.at));
+                return Ok(Ruling::Pass);
+            }
             Err(why) if self.rule.was_reached || now.has_switched => {
                 Problem::new(format!("Patroni cannot be reached: {why}"), "plan again")
             }
@@ -205,6 +213,7 @@ impl PatroniGate {
                 return Ok(Ruling::Ask(Some(Concern::WithoutPatroni(turn.at)), text));
             }
             Ok(cluster) => match cluster.way(&self.rule, &now) {
+                Way::Clear(_) | Way::First(_) | Way::SwitchOver { .. } if is_delegated => return Ok(Ruling::Pass),
                 Way::Clear(_) if is_rejoining && waited < run.options.stuck => {
                     return Ok(Ruling::Wait(GateWait::Cluster("it has not rejoined as a replica yet".to_owned())));
                 }
@@ -236,7 +245,7 @@ impl PatroniGate {
                     return Ok(Ruling::Wait(GateWait::Cluster(why.to_owned())));
                 }
                 Way::SwitchOver { .. } if is_late && now.has_switched => {
-                    return Ok(Ruling::Fail(not_switched(self.refusal.take())));
+                    return Ok(Ruling::Fail(self.not_switched(run, turn, self.refusal.clone())));
                 }
                 Way::SwitchOver { leader, candidates } => {
                     let candidate = &candidates[self.attempts % candidates.len()];
@@ -247,10 +256,10 @@ impl PatroniGate {
                             self.new_primary.expect(&candidate.0, run.now());
                             return Ok(Ruling::Hold);
                         }
-                        401 | 403 => return Ok(Ruling::Fail(not_switched(Some(answer)))),
+                        401 | 403 => return Ok(Ruling::Fail(self.not_switched(run, turn, Some(answer)))),
                         _ => self.refusal = Some(answer),
                     }
-                    not_switched(self.refusal.clone())
+                    self.not_switched(run, turn, self.refusal.clone())
                 }
                 Way::Blocked(Code::PatroniPaused, problem) => return Ok(Ruling::Fail(problem.causing("not started"))),
                 Way::Blocked(code, Problem { why, hint }) if is_late => {
@@ -277,19 +286,23 @@ impl PatroniGate {
         }
         Ok(Ruling::Wait(GateWait::Cluster(problem.why)))
     }
-}
 
-fn not_switched(answer: Option<Switchover>) -> Problem {
-    let Switchover { status, text } =
-        answer.unwrap_or(Switchover { status: 0, text: "the primary is the same".to_owned() });
-    let hint = match status {
-        401 => format!(
-            "name the secret with the REST password in the label `{PATRONI_LABEL}` (`secret=NAME,user=NAME`), and plan again"
-        ),
-        412 | 503 => {
-            "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".to_owned()
-        }
-        _ => "switch over with `patronictl switchover`, and plan again".to_owned(),
-    };
-    Problem::new(format!("no switchover, so the primary was not touched: {text}"), hint)
+    fn not_switched(&self, run: &ChangeRun, turn: Turn<'_>, answer: Option<Switchover>) -> Problem {
+        let Switchover { status, text } =
+            answer.unwrap_or(Switchover { status: 0, text: "the primary is the same".to_owned() });
+        let hint: Hint = match status {
+            412 | 503 => "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".into(),
+            // There, Patroni refuses `patronictl`.
+            _ if self.rule.db_node().is_some() && goes_back(run, turn) => {
+                Command::rollback(&run.record.plan.group.to_string()) + " tries again"
+            }
+            _ if self.rule.db_node().is_some() => "plan again with " + Flag::ViaControlPlane + ", which switches over by itself",
+            401 => format!(
+                "name the secret with the REST password in the label `{PATRONI_LABEL}` (`secret=NAME,user=NAME`), and plan again"
+            )
+            .into(),
+            _ => "switch over with `patronictl switchover`, and plan again".into(),
+        };
+        Problem::new(format!("no switchover, so the primary was not touched: {text}"), hint)
+    }
 }

@@ -59,15 +59,15 @@ impl ChangeView<'_> {
             self.say(StyleRole::Failing, &clean(why), lines);
             self.say(StyleRole::Hint, &hint::text(hint, self.model, KeyContext::Change), lines);
         }
+        for line in step.log.iter().filter(|_| step.failure.is_some()).rev().take(1) {
+            self.say(StyleRole::Dim, &format!("control plane: {}", clean(line)), lines);
+        }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("canary's log: {line}")));
             for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
                 lines.push(plain_line(self.model.theme(), self.room, 0, role, &text));
             }
         } else if step.ended.is_none() {
-            step.log
-                .iter()
-                .for_each(|line| self.say(StyleRole::Dim, &format!("control plane: {}", clean(line)), lines));
             self.in_work(at, step, lines);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| failed.unit == at) {

@@ -164,7 +164,7 @@ impl PinTable {
         let Some(row) = self.row().cloned() else { return false };
         match action {
             Action::PinNewest => self.pin_offer(model, &row),
-            Action::Unpin => self.write(model, &row, None),
+            Action::Unpin => self.unpin(model, &row),
             Action::PinSameTag => self.write_all(model, &row.group, &self.same_tag_edits(model)),
             Action::Left | Action::Right => {
                 let has_offer = self.is_edited(&row) && self.has_pinned_offer(&row);
@@ -181,6 +181,15 @@ impl PinTable {
             _ => return motion::scroll(&mut self.scroll, action, self.rows.len(), page),
         }
         true
+    }
+
+    /// Clears the pin of a row, also in the spec of its database.
+    fn unpin(&mut self, model: &Model, row: &PinRow) {
+        self.write(model, row, None);
+        let in_spec = pinning::spec_pins(&model.clusters[self.cluster].world, &row.group).pins.into_keys();
+        if let Some(text) = self.drafts.get_mut(&row.group) {
+            text.named.extend(in_spec.filter(|key| row.has_key(key)));
+        }
     }
 
     fn has_pinned_offer(&self, row: &PinRow) -> bool {
@@ -209,8 +218,8 @@ impl PinTable {
         let is_refresh = new_build.is_some_and(|offer| Some(offer.image.as_str()) == image);
         let Some(text) = self.drafts.get_mut(&row.group) else { return };
         let key = row.key_in(&text.doc).clone();
-        text.refreshed.remove(&key);
-        text.refreshed.extend(is_refresh.then(|| key.clone()));
+        text.named.remove(&key);
+        text.named.extend(is_refresh.then(|| key.clone()));
         self.write_all(model, &row.group, &[(key, image.map(str::to_owned))]);
     }
 

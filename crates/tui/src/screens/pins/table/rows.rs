@@ -96,14 +96,18 @@ impl PinRow {
         self.services.iter().filter_map(|id| world.services.get(id))
     }
 
+    /// Returns whether a key means this row.
+    pub(crate) fn has_key(&self, key: &PinScope) -> bool {
+        self.own.contains(key)
+    }
+
     pub(crate) fn own_pin<'a>(&self, doc: &'a PinDoc) -> Option<&'a str> {
         self.own.iter().find_map(|key| doc.pins.get(key)).map(String::as_str)
     }
 
-    /// Returns whether its pin differs from that in force, or is to take the new build of its tag.
+    /// Returns whether its pin differs from that in force, or is edited without a trace in the text.
     pub fn is_edited(&self, text: &EditedPins) -> bool {
-        self.own_pin(&text.doc) != self.own_pin(&text.in_force)
-            || self.own.iter().any(|key| text.refreshed.contains(key))
+        self.own_pin(&text.doc) != self.own_pin(&text.in_force) || self.own.iter().any(|key| text.named.contains(key))
     }
 
     /// Returns its own pin or the one that it inherits, with the key of that level.

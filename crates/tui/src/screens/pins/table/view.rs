@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::pinning::{ImageOrigin, effective};
+use pinnace_core::pinning::{ImageOrigin, effective, with_cleared_spec_pins};
 use pinnace_core::pins::{self, MANIFEST, PinDoc};
 use pinnace_core::reference::{ImageRef, short};
 use pinnace_core::report::summary::Status;
@@ -109,6 +109,7 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         .filter(|check| table.is_edited(row) || check.role != StyleRole::Ok);
     let offer = table.offer(row).filter(|_| newest == NewestPlace::EmptyPin);
     let doc = table.drafts.get(&row.group).map(|text| &text.doc);
+    let in_spec = table.drafts.get(&row.group).map(|text| text.in_spec(world, &row.group)).unwrap_or_default();
     // Among the updates, what is newer matters more than the pin in force.
     let shows_pin = table.is_edited(row) || offer.is_none() || model.focus.screen != KeyContext::Outdated;
     let pin = match doc.and_then(|doc| row.own_pin(doc)).filter(|_| shows_pin) {
@@ -122,6 +123,13 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         }
         None if table.is_edited(row) => styled(StyleRole::Removed, "unpinned"),
         None if shows_pin && doc.is_some_and(|doc| row.pin(doc).is_some()) => styled(StyleRole::Dim, "inherited"),
+        None if shows_pin && let Some(pin) = row.own_pin(&in_spec) => {
+            vec![
+                (StyleRole::Text, short_beside(pin, row.members(world).next())),
+                (StyleRole::Dim, " (spec)".to_owned()),
+            ]
+        }
+        None if shows_pin && row.pin(&in_spec).is_some() => styled(StyleRole::Dim, "inherited"),
         None => offer.map(|offer| styled(StyleRole::Dim, format!("({})", name_of(offer)))).unwrap_or_default(),
     };
     let (sign, brief) = check.map(|check| (styled(check.role, check.sign), styled(check.role, check.brief))).unzip();
@@ -280,11 +288,14 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     let mut facts = vec![LabelledText::new("runs", StyleRole::Text, tags.join(", ") + &build.unwrap_or_default())];
 
     let text = table.drafts.get(&row.group);
+    let in_spec = text.map(|text| text.in_spec(world, &row.group)).unwrap_or_default();
+    let spec_pin = row.pin(&in_spec);
     match text.and_then(|text| row.pin(&text.doc).filter(|_| row.own_pin(&text.doc).is_none())) {
         Some((level, image)) => {
             let level = level.name();
             facts.push(LabelledText::new("pin", StyleRole::Text, clean(&format!("{}, from {level}", short(image)))));
         }
+        None if spec_pin.is_some() || table.is_edited(row) => {}
         None if text.is_some_and(|text| row.pin(&text.doc).is_none()) && model.focus.screen == KeyContext::Pins => {
             let how = key(Action::Edit).map(|key| format!("; {key} sets one")).unwrap_or_default();
             facts.push(LabelledText::new(
@@ -296,7 +307,16 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
         None => {}
     }
 
-    facts.extend(text.into_iter().flat_map(|text| consequences(&model.clusters[table.cluster], row, &text.doc)));
+    if let Some((level, image)) = spec_pin {
+        let label = if text.is_some_and(|text| row.pin(&text.doc).is_some()) { "" } else { "pin" };
+        let words = format!("{}, for {} in the control plane's spec", short(image), level.name());
+        facts.push(LabelledText::new(
+            label,
+            if label.is_empty() { StyleRole::Dim } else { StyleRole::Text },
+            clean(&words),
+        ));
+    }
+    facts.extend(text.into_iter().flat_map(|text| consequences(&model.clusters[table.cluster], row, text)));
     let Some(outdated) = outdated else { return facts };
     let mut newer = offers(table, row, true);
     let build = table.offer(row).map(|offer| describe_build(offer.commit.as_deref(), offer.built, model.now));
@@ -318,10 +338,12 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
 }
 
 /// Says what the pins mean for a row beyond its own cell: the image that the version manifest gives it, and the pins that lose.
-fn consequences(cluster: &ClusterState, row: &PinRow, doc: &PinDoc) -> Vec<LabelledText> {
+fn consequences(cluster: &ClusterState, row: &PinRow, text: &EditedPins) -> Vec<LabelledText> {
+    let doc = &text.doc;
     let ClusterState { world, facts, .. } = cluster;
     let Some(service) = row.members(world).next() else { return Vec::new() };
     let in_force = world.history(&row.group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let in_force = with_cleared_spec_pins(world, &row.group, in_force, doc, &text.named);
     let found = effective(&row.group, doc, &in_force, service, world, facts);
     let mut lines = Vec::new();
     if let Some((image, version)) = found.image.zip(found.version) {

@@ -1,107 +1,7 @@
-//! Pins through the simulated control plane of pgEdge, which is found from its service.
+//! What is posted to the control plane, and what is not.
 
 use super::*;
 use crate::support::sample;
-
-const OLD: &str = "17.9-spock5.0.6-standard-2";
-const NEW: &str = "17.10-spock5.0.10-standard-1";
-const OWN: &str = "17.9-spock5.0.6-custom-1";
-const OTHER: &str = "17.9-spock5.0.6-custom-2";
-/// A version that the manifest lacks.
-const UNLISTED: &str = "17.13-spock5.0.10-standard-1";
-/// The first version on which Spock needs a further setting.
-const GUARDED: &str = "17.11-spock5.0.13-standard-1";
-const BAD: &str = "17.9-spock5.0.6-bad-1";
-const INSTANCES: [&str; 3] = ["postgres-n1-a", "postgres-n1-b", "postgres-n2-a"];
-const VIA: [&str; 3] = ["--via", "control-plane", "--ack"];
-const MCP: &str = "[[service]]\nname = 'mcp'\nimage = 'r.example:5000/pgedge/mcp:1'\n\
-    labels = { 'pgedge.component' = 'service', 'pgedge.database.id' = 'shop', 'pgedge.service.id' = 'mcp' }\n";
-
-fn image(tag: &str) -> String {
-    format!("{HUB}/pgedge/pgedge-postgres:{tag}")
-}
-
-/// Returns an operator of the database `shop`, with the db nodes `n1` (two instances) and `n2`.
-fn operator(version: &str, more: &str) -> Operator {
-    operator_behind(version, more, |_, _| Act::Pass)
-}
-
-fn operator_behind(version: &str, more: &str, hook: impl Fn(&Call, When) -> Act + Send + Sync + 'static) -> Operator {
-    let mut text = nodes_and_registry(3);
-    for tag in [OLD, NEW, OWN, OTHER, UNLISTED, GUARDED, BAD] {
-        let _ = writeln!(
-            text,
-            "[[image]]\nref = '{}'\nbehaviour = '{}'",
-            image(tag),
-            if tag == BAD { "exit:1" } else { "run" }
-        );
-    }
-    let _ = writeln!(text, "[[image]]\nref = '{HUB}/pgedge/mcp:1'\n[[image]]\nref = '{HUB}/pgedge/control-plane:1'");
-    let _ = writeln!(text, "[[service]]\nname = 'plane'\nimage = '{HUB}/pgedge/control-plane:1'");
-    for name in INSTANCES {
-        let (id, node) = (&name[9..], &name[9..11]);
-        let _ = writeln!(text, "[[service]]\nname = '{name}'\nimage = '{}'", image(OLD));
-        let _ = writeln!(
-            text,
-            "labels = {{ 'pgedge.component' = 'postgres', 'pgedge.database.id' = 'shop', 'pgedge.node.name' = '{node}', 'pgedge.instance.id' = '{id}' }}"
-        );
-        text.push_str(PGEDGE_PATRONI);
-    }
-    let _ = writeln!(
-        text,
-        "{more}\n[control_plane]\nversion = '{version}'\nmanifest = {{ '17.9' = '{}', '17.10' = '{}', '17.11' = '{}' }}",
-        image(OLD),
-        image(NEW),
-        image(GUARDED)
-    );
-    with_manifest(Swarm::of(&text).behind("node-1", hook))
-}
-
-fn with_manifest(mut operator: Operator) -> Operator {
-    let versions = pinnace_engine::version_manifest::VersionManifestLoader::built_in(&format!("{HUB}/pgedge"));
-    operator.given.cluster = operator.given.cluster.clone().with_versions(versions);
-    operator
-}
-
-fn spec(operator: &Operator) -> Value {
-    operator.wire.swarm.sim.with(|world| world.database("shop").unwrap().spec.clone())
-}
-
-fn edit_spec(operator: &Operator, edit: impl FnOnce(&mut Value)) {
-    operator.wire.swarm.sim.with(|world| edit(&mut world.database("shop").unwrap().spec));
-}
-
-fn tag_of(image: &Value) -> &str {
-    image.as_str().map_or("", |image| image.split('@').next().unwrap().rsplit(':').next().unwrap())
-}
-
-/// Returns the tags in the spec: of the database, and of each db node.
-fn pins(operator: &Operator) -> [String; 3] {
-    let spec = spec(operator);
-    [&spec, &spec["nodes"][0], &spec["nodes"][1]]
-        .map(|part| tag_of(&part["orchestrator_opts"]["swarm"]["image"]).to_owned())
-}
-
-fn runs(operator: &Operator) -> [String; 3] {
-    INSTANCES.map(|name| {
-        operator.wire.swarm.sim.with(|world| tag_of(&json!(world.find_service(name).unwrap().spec.image)).to_owned())
-    })
-}
-
-fn posts(operator: &Operator) -> Vec<Call> {
-    operator.writes().into_iter().filter(|call| call.path.starts_with("/v1/databases")).collect()
-}
-
-/// Lets the control plane update the database for a reason of its own.
-async fn next_update(operator: &Operator) {
-    let spec = spec(operator);
-    operator.wire.swarm.sim.with(|world| world.begin_database_task("shop", "update", spec));
-    pass(120).await;
-}
-
-async fn apply(operator: &Operator, options: &[&str]) -> Said {
-    operator.run(&[&["apply", "shop"], options, &VIA].concat()).await
-}
 
 #[tokio::test(start_paused = true)]
 async fn each_kind_of_pin_ends_in_the_spec_and_survives_the_next_update() {
@@ -134,7 +34,7 @@ async fn each_kind_of_pin_ends_in_the_spec_and_survives_the_next_update() {
 async fn one_db_node_goes_with_each_request_and_a_bad_one_ends_the_change() {
     let operator = operator("v0.10.0", "");
     let said = apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
-    says(&said, "updating resource swarm.service::postgres-n2-a");
+    insta::assert_snapshot!("progress_of_the_control_plane", said.out);
     let first: Value = serde_json::from_str(&posts(&operator)[0].body).unwrap();
     assert_eq!((posts(&operator).len(), first.to_string().matches(OWN).count()), (2, 1));
     says(&operator.run(&["pins", "shop"]).await, "control plane");
@@ -153,10 +53,10 @@ async fn a_rollback_is_direct_and_one_key_makes_it_last() {
     apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
     operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
     assert_eq!((posts(&operator).len(), runs(&operator)), (2, [OLD; 3].map(String::from)));
-    assert_eq!(updated(&operator)[..2], ["postgres-n1-b", "postgres-n1-a"], "the API's primary goes last");
+    assert_eq!(updated(&operator), ["postgres-n1-a", "postgres-n1-b", "postgres-n2-a"], "the task has switched over");
 
     let mut desk = Desk::open(&operator, (120, 40));
-    desk.wait("the fleet", 30, |text| text.contains("shop")).await;
+    desk.wait("the difference", 30, |text| text.contains("off-spec")).await;
     desk.press("g g down");
     desk.wait("the key", 30, |text| text.contains("V make it last")).await;
     desk.press("V");
@@ -177,6 +77,7 @@ async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
         assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
     }
     let operator = operator("v0.10.0", "");
+    apply(&operator, &["--pin", &image(OWN), "--skip", INSTANCES[0]]).await.exit(2);
     operator.run(&["redeploy", "postgres-n2-a", "--ack"]).await.exit(0);
     let other = format!("--pin=n1={}", image(OWN));
     says(
@@ -224,6 +125,104 @@ async fn no_secret_and_no_limit_is_lost() {
         call.body + &String::from_utf8_lossy(&data)
     };
     assert!(!stored.map(decoded).chain([said.out]).any(|text| text.contains("S3CRET-MARK")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_plan_and_the_progress_have_a_row_for_each_instance() {
+    let operator = operator("v0.10.0", "");
+    let pin = image(OWN);
+    let plan = operator.run(&["plan", "shop", "--pin", &pin, "--via", "control-plane", "--json"]).await.json();
+    let steps = plan["units"].as_array().unwrap();
+    let order: Vec<&str> = steps.iter().map(|step| step["service"].as_str().unwrap()).collect();
+    assert_eq!(order, ["postgres-n1-b", "postgres-n1-a", "postgres-n2-a"]);
+    let said = apply(&operator, &["--pin", &pin, "--verbose"]).await.exit(0);
+    for line in [
+        "its db node has no replica, and is down meanwhile",
+        "postgres-n1-a: the control plane switches the primary over",
+        "postgres-n1-a: the control plane restarts it",
+        "postgres-n1-a: control plane: updating resource swarm.postgres_service::n1-a",
+        "postgres-n1-b: control plane: updating resource swarm.postgres_service::n1-b",
+        "postgres-n2-a: the db nodes replicate",
+    ] {
+        says(&said, line);
+    }
+    let promised: u64 = steps.iter().map(|step| step["seconds"].as_u64().unwrap()).sum();
+    assert!((promised / 2..=promised).contains(&said.took.as_secs()), "{promised} s: {said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_host_that_is_down_blocks_by_name_and_any_server_will_do() {
+    let operator = operator("v0.10.0", "");
+    let pin = ["--pin", &image(OWN)];
+    for server in ["plane-1", "plane-2"] {
+        let scale = |count: u64| {
+            meddle(&operator.wire.swarm, server, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(count));
+        };
+        scale(0);
+        pass(20).await;
+        operator.run(&[&["plan", "shop"], &pin[..], &VIA[..2]].concat()).await.exit(0);
+        scale(1);
+        pass(20).await;
+    }
+    operator.wire.swarm.sim.with(|world| world.control_plane.as_mut().unwrap().unreachable.push("host-2".into()));
+    says(&apply(&operator, &pin).await.exit(1), "cannot reach its server on host-2");
+    assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
+    operator.run(&["status", "shop"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_stops_during_a_change_is_replaced_by_another() {
+    for server in ["plane-1", "plane-2"] {
+        let operator = operator("v0.10.0", "");
+        let stop = async {
+            while state(&operator) != "modifying" {
+                pass(1).await;
+            }
+            meddle(&operator.wire.swarm, server, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
+        };
+        let pin = ["--pin", &image(OWN)];
+        let (said, ()) = tokio::join!(apply(&operator, &pin), stop);
+        assert_eq!((said.code, runs(&operator)), (Some(0), [OWN; 3].map(String::from)), "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn memory_needs_no_file_and_the_key_of_azure_does() {
+    let operator = operator("v1.0.0", "");
+    for name in INSTANCES {
+        meddle(&operator.wire.swarm, name, |spec| {
+            spec["TaskTemplate"]["Resources"] = json!({ "Limits": { "MemoryBytes": 1_u64 << 31 } });
+        });
+        pass(60).await;
+    }
+    edit_spec(&operator, |spec| spec["memory"] = json!("2GiB"));
+    apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
+    assert_eq!(spec(&operator)["memory"], "2147483648");
+
+    let repositories = json!([{ "type": "azure", "azure_account": "a", "azure_container": "c", "azure_key": "k" }]);
+    edit_spec(&operator, |spec| spec["backup_config"] = json!({ "repositories": repositories }));
+    let (other, file) = (image(OTHER), operator.home().join("spec.json"));
+    says(&apply(&operator, &["--pin", &other]).await.exit(1), "does not return the key of an Azure repository");
+    std::fs::write(&file, spec(&operator).to_string()).unwrap();
+    apply(&operator, &["--pin", &other, "--spec", file.to_str().unwrap()]).await.exit(0);
+    assert_eq!(
+        (&spec(&operator)["backup_config"]["repositories"], runs(&operator)),
+        (&repositories, [OTHER; 3].map(String::from))
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_newer_build_of_the_same_version_is_named() {
+    let older = "17.9-spock5.0.6-standard-1";
+    let text = scenario("v0.10.0", &format!("[[image]]\nref = '{}'\n", image(older)));
+    let swarm = Swarm::of(&text.replace(&format!("image = '{}'", image(OLD)), &format!("image = '{}'", image(older))));
+    let operator = with_manifest(swarm.at("node-1"));
+    next_update(&operator).await;
+    assert_eq!(runs(&operator), [older; 3]);
+    apply(&operator, &["--pin", "manifest"]).await.exit(0);
+    says(&apply(&operator, &[]).await.exit(0), "has these images already");
+    next_update(&operator).await;
+    assert_eq!((runs(&operator), pins(&operator)), ([OLD; 3].map(String::from), [OLD, "", ""].map(String::from)));
 }
 
 #[tokio::test(start_paused = true)]

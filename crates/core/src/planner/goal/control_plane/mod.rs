@@ -1,0 +1,174 @@
+//! Plans for the databases of pgEdge's control plane: the warning while it is at work, and steps that it carries out itself.
+
+mod obstacles;
+mod requests;
+mod targets;
+
+use std::collections::BTreeSet;
+
+use self::targets::{Part, part_of};
+use crate::finding::{Code, Finding, Severity};
+use crate::image::registry::FactQuery;
+use crate::pins::PinScope;
+use crate::plan::{DelegatedStep, Goal, Note, Step, StepAction, StepKind, TaskImpact, Via};
+use crate::planner::{Draft, Inputs};
+use crate::reference::short;
+use crate::swarm::databases::control_plane::{Delegation, ManagedDatabase};
+use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
+use crate::swarm::{EditableFields, GroupKind, Service};
+use crate::text::command::Command;
+use crate::text::command::Flag;
+use crate::text::{Hint, Problem};
+
+fn direct() -> Hint {
+    Flag::ViaDirect + " updates the services themselves"
+}
+
+/// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
+pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -> Result<(), Problem> {
+    let none = BTreeSet::new();
+    let is_database = input.group.kind == GroupKind::Database;
+    let by_setting = is_database && input.facts.control_plane().is_some_and(|setting| setting.is_default);
+    let is_chosen = input.options.via.map_or(by_setting, |via| via == Via::ControlPlane);
+    let named = match input.goal {
+        Goal::Permanent { .. } => Some(&none),
+        Goal::Pins { set, .. } if is_chosen => Some(set),
+        _ if input.options.via == Some(Via::ControlPlane) => {
+            let hint = "leave out `--via`; afterwards "
+                + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane])
+                + " makes it permanent";
+            return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
+        }
+        _ if input.options.spec_file.is_some() => {
+            let hint = "leave it out, or edit the pins of a pgEdge database with `--via control-plane`";
+            return Err(Problem::new("`--spec` is only for a change through the control plane", hint));
+        }
+        _ => None,
+    };
+    let mut query = match input.world.control_plane_query(input.group, Effort::Plan, input.facts) {
+        Some(query) => query,
+        _ if named.is_none() => return Ok(()),
+        _ => {
+            let why = if is_database { "no control plane is known" } else { "it is not a pgEdge database" };
+            let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
+            return Err(Problem::new(why, hint));
+        }
+    };
+    let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return Ok(()) };
+    let of_setting = input.facts.control_plane().and_then(|setting| setting.spec_file(&input.group.name));
+    *spec_file = if named.is_some() { input.options.spec_file.clone().or(of_setting) } else { None };
+    let (service, spec_file) = (service.clone(), spec_file.clone());
+    let managed = match draft.report(input, query) {
+        Some(DatabaseReport::Managed(Ok(managed))) => &**managed,
+        Some(DatabaseReport::Managed(Err(why))) if named.is_some() => return Err(Problem::new(why, direct())),
+        _ => return Ok(()),
+    };
+    (draft.managed, draft.control_plane) = (Some(managed), service);
+    if let Some(activity) = managed.activity() {
+        let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
+        let hint = if input.is_rollback() && managed.open_update.is_some() {
+            "tell whoever started it: this plan cancels that task, which would go on to the next db node"
+        } else {
+            "wait for it to finish: it replaces the specs of the services, and undoes what differs"
+        };
+        draft.findings.push(input.finding(severity, Code::ControlPlaneBusy, activity).hint(hint));
+    }
+    match named {
+        Some(named) => delegate(input, draft, managed, named, spec_file)?,
+        None => draft.findings.extend(unchanged_spec(input, draft, managed)),
+    }
+    Ok(())
+}
+
+/// Says that an edit of the pins which updates no service leaves another image in the spec. A step would say that itself.
+fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDatabase) -> Option<Finding> {
+    if !matches!(input.goal, Goal::Pins { .. }) || draft.steps.iter().any(|step| step.action.is_active()) {
+        return None;
+    }
+    let pin = input.members().find_map(|service| managed.other_image(service))?;
+    let message = format!("the control plane's spec keeps {}, and its next task deploys that", short(pin));
+    let hint = Flag::ViaControlPlane + " changes the spec too";
+    Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
+}
+
+/// Replaces the steps by those that the control plane takes: one request for each db node, unless it upgrades.
+fn delegate(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    managed: &ManagedDatabase,
+    named: &BTreeSet<PinScope>,
+    spec_file: Option<String>,
+) -> Result<(), Problem> {
+    if !managed.takes_images() {
+        let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
+        return Err(Problem::new(why, direct()));
+    }
+    draft.want(input, FactQuery::Versions);
+    if !draft.wants.is_empty() {
+        return Ok(());
+    }
+    if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
+        return Err(Problem::new("the spec can only be changed as a whole", "fix the other errors first"));
+    }
+    let targets = targets::find(input, draft, &managed.layout, named)?;
+    let order: Vec<Part> = input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
+    let mut requests = requests::requests(managed, &targets, &order);
+    let mut request = Delegation {
+        database: input.group.name.clone(),
+        service: draft.control_plane.clone(),
+        before: managed.layout.clone(),
+        after: managed.layout.clone(),
+        rest: managed.rest.clone(),
+        upgrade: None,
+        spec_file,
+        first: requests::failed_db_nodes(managed).first().map(|name| (*name).to_owned()),
+    };
+    if let Some((_, last)) = requests.last().cloned() {
+        obstacles::check_hosts(managed)?;
+        obstacles::check_failing(input, &targets, &requests)?;
+        obstacles::check_versions(managed, &last)?;
+        obstacles::note_retry(input, draft, managed);
+        request.upgrade = obstacles::completes(input, draft, managed, &targets)?;
+        if request.upgrade.is_some() {
+            let mut after = managed.layout.clone();
+            after.postgres_version = last.postgres_version;
+            let db_nodes =
+                managed.order.iter().cloned().map(Part::Node).filter(|part| targets.parts.contains_key(part));
+            requests = vec![(db_nodes.collect(), after)];
+        }
+    }
+    let planned = std::mem::take(&mut draft.steps);
+    for (parts, after) in requests {
+        request.before = std::mem::replace(&mut request.after, after);
+        for part in &parts {
+            let image = request.upgrade.as_ref().unwrap_or(&targets.parts[part].wanted.runs);
+            for service in input.members().filter(|service| part_of(service).as_ref() == Some(part)) {
+                draft.steps.push(delegated_step(input, service, image, &request, &planned));
+            }
+        }
+        request.first = None;
+    }
+    obstacles::note_others(input, draft, &targets);
+    if draft.steps.is_empty() {
+        let message = "the control plane's spec has these images already";
+        draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
+    }
+    Ok(())
+}
+
+fn delegated_step(input: &Inputs<'_>, service: &Service, image: &str, request: &Delegation, direct: &[Step]) -> Step {
+    let direct = direct.iter().find(|step| step.is_on(&service.id));
+
+    let target = EditableFields { image: image.to_owned(), ..service.editable_fields.clone() };
+    let may_keep = service.image() == image;
+    let effect = TaskImpact { restarts: 1, may_keep, ..TaskImpact::default() };
+    let image = super::image_step(input, service, &target);
+    let kind = StepKind::ControlPlane(DelegatedStep { request: Box::new(request.clone()), image });
+    let mut step = Step { effect, ..super::service_step(input.world, service, StepAction::Update, kind) };
+    if may_keep {
+        step.note(Note::ControlPlaneMayRestart);
+    } else {
+        step.notes.extend(direct.into_iter().flat_map(Step::reasons).cloned());
+    }
+    step
+}

@@ -1,0 +1,138 @@
+//! What the control plane would refuse, lose or break, found out before anything is posted.
+
+use std::collections::BTreeSet;
+
+use super::direct;
+use super::requests::{Request, failed_db_nodes};
+use super::targets::{Part, Targets, part_of, tag};
+use crate::finding::{Code, Finding, Severity};
+use crate::planner::{Draft, Inputs, NAMED};
+use crate::reference::{digest_of, short, without_digest};
+use crate::swarm::databases::control_plane::{ImageLayout, ManagedDatabase};
+use crate::swarm::member_of;
+use crate::text::command::Command;
+use crate::text::{Hint, Problem, join_names};
+
+/// Each host of a database validates an update, which waits five minutes for one that does not answer.
+pub(super) fn check_hosts(managed: &ManagedDatabase) -> Result<(), Problem> {
+    if managed.unreachable.is_empty() {
+        return Ok(());
+    }
+    let why = format!("the control plane cannot reach its server on {}", join_names(&managed.unreachable, NAMED));
+    Err(Problem::new(why + ", and an update needs all hosts", "start that server again; " + direct()))
+}
+
+/// Refuses requests that would keep an image in the spec, or put one there, with which a service fails.
+pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[Request]) -> Result<(), Problem> {
+    let mut posted = requests.iter().flat_map(|(parts, _)| parts).map(|part| &targets.parts[part]);
+    let kept = posted.find_map(|target| Some((target.failing.as_ref()?, target)));
+    let Some((name, target)) = kept else { return Ok(()) };
+    let why = format!("{name} is in trouble with {}, so the spec must not get that image", short(&target.wanted.runs));
+    Err(Problem::new(why, "first repair it, or go back with " + Command::rollback(&input.group.to_string())))
+}
+
+/// Warns if the next task may deploy the image of a failed update once more. Only the first instance of the spec is spared that,
+/// which is a replica if there is one.
+pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &ManagedDatabase) {
+    let Some(failed) = &managed.failed else { return };
+    let db_nodes = failed_db_nodes(managed);
+    let is_first = |db_node: &str| {
+        let others: Vec<_> = managed.instances_of(db_node).filter(|other| !failed.contains(&other.id)).collect();
+        others.is_empty() || matches!(others[..], [primary] if primary.takes_writes())
+    };
+    if matches!(db_nodes[..], [only] if is_first(only)) {
+        return;
+    }
+    let message = "the control plane's last update failed, and it may deploy that image once more before this one";
+    let hint = "choose a quiet time: pinnace would then cancel the task, and roll that instance back";
+    let mut finding = input.finding(Severity::Warning, Code::ControlPlaneRestarts, message).hint(hint);
+    if !db_nodes.is_empty() {
+        finding.subject = join_names(&db_nodes, NAMED);
+    }
+    draft.findings.push(finding);
+}
+
+/// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
+pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
+    let mut names = BTreeSet::new();
+    for service in input.members() {
+        let Some(part) = part_of(service) else { continue };
+        let is_unpinned = targets.parts.get(&part).is_some_and(|target| target.wanted.pin.is_none());
+        let differs = service.editable_fields.platforms.value.is_some()
+            || service.editable_fields.force_count() > 0
+            || (is_unpinned && digest_of(service.image()).is_some());
+        if differs && !draft.steps.iter().any(|step| step.is_on(&service.id)) {
+            names.insert(member_of(service));
+        }
+    }
+    if !names.is_empty() && !draft.steps.is_empty() {
+        let message =
+            "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+        let finding =
+            Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
+        draft.findings.push(finding.hint("choose a quiet time; " + direct()));
+    }
+}
+
+/// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
+pub(super) fn completes(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    managed: &ManagedDatabase,
+    targets: &Targets,
+) -> Result<Option<String>, Problem> {
+    let layout = &managed.layout;
+    let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
+    let fits = |image: &&String| {
+        targets.parts.iter().all(|(part, target)| match part {
+            Part::Node(_) => without_digest(&target.wanted.runs) == *image,
+            Part::Service(id) => target.wanted.pin == layout.services[id],
+        })
+    };
+    let hint = "give the complete spec, as it was last sent, with `--spec FILE` or the setting `specs`; " + direct();
+    match &managed.completion {
+        Some(Err(why)) if managed.losses.is_empty() && input.options.spec_file.is_some() => {
+            let message = format!("this update needs no spec file, and yours could not be used: {why}");
+            draft.findings.push(input.finding(Severity::Info, Code::SpecFromFile, message));
+            Ok(None)
+        }
+        _ if managed.losses.is_empty() => Ok(None),
+        Some(Ok(completion)) => {
+            let (severity, hint) = if completion.lacks_secrets {
+                (Severity::Warning, "a secret that the file lacks is lost: make sure that there is none")
+            } else {
+                (Severity::Info, "")
+            };
+            let message = format!("takes from the file: {}", completion.taken.join("; "));
+            draft.findings.push(input.finding(severity, Code::SpecFromFile, message).hint(hint));
+            Ok(None)
+        }
+        Some(Err(why)) => Err(Problem::new(format!("the spec file cannot be used: {why}"), hint)),
+        None => {
+            // An upgrade cannot put a db node first.
+            if is_plain
+                && managed.failed.is_none()
+                && let Some(image) = managed.upgrades.iter().find(fits)
+            {
+                return Ok(Some(image.clone()));
+            }
+            let why = "an update replaces the whole spec, and the control plane does not return";
+            Err(Problem::new(format!("{why} {}", managed.losses.join(", ")), hint))
+        }
+    }
+}
+
+/// The control plane refuses another major of Spock, and a version that its manifest lacks, even with a pinned image.
+pub(super) fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
+    let spock = &layout.spock_version;
+    let mut majors = layout.nodes.keys().filter_map(|name| Some(tag(layout.of_node(name).0?)?.spock.major()));
+    if let Some(other) = majors.find(|major| major.to_string() != *spock) {
+        let why = format!("the control plane does not accept Spock {other} for a database with Spock {spock}");
+        return Err(Problem::new(why, format!("choose an image with Spock {spock}")));
+    }
+    let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);
+    let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
+    let known = managed.versions.iter().cloned().collect::<Vec<_>>().join(", ");
+    let why = format!("the control plane's manifest has no PostgreSQL {missing} with Spock {}", layout.spock_version);
+    Err(Problem::new(why, Hint::from(format!("choose an image of a version that it has ({known}); ")) + direct()))
+}

@@ -1,0 +1,75 @@
+//! The requests that lead a spec to its targets: one for each db node that gets another image, so that a bad one stops at the first.
+
+use super::targets::{Entry, Part, Targets, tag};
+use crate::swarm::databases::control_plane::{ImageLayout, ManagedDatabase};
+
+/// A layout to post, with the parts that it is about, in the order in which the control plane takes them.
+pub(super) type Request = (Vec<Part>, ImageLayout);
+
+/// Returns the db nodes at which an update has failed, and that the next task may give that image again.
+pub(super) fn failed_db_nodes(managed: &ManagedDatabase) -> Vec<&str> {
+    let has_failed = |id: &String| managed.failed.as_ref().is_some_and(|failed| failed.contains(id));
+    let failed = managed.instances.iter().filter(|instance| has_failed(&instance.id));
+    failed.map(|instance| instance.db_node.as_str()).collect()
+}
+
+fn put(layout: &mut ImageLayout, part: &Part, entry: &Entry, asked: Option<&String>) {
+    match part {
+        Part::Node(name) => {
+            let version = tag(&entry.runs).map(|tag| tag.postgres.to_string()).or(asked.cloned());
+            let version = version.unwrap_or_else(|| layout.of_node(name).1.to_owned());
+            layout.set_node(name, entry.pin.as_deref(), &version);
+        }
+        Part::Service(id) => drop(layout.services.insert(id.clone(), entry.pin.clone())),
+    }
+}
+
+/// Returns the layouts to post one after another. The first also has the parts that only keep their images, and all that are
+/// broken; it leaves the others as they run. The last sets the database's pin. `order` is the operator's.
+pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Part]) -> Vec<Request> {
+    let (now, parts, failed) = (&managed.layout, &targets.parts, failed_db_nodes(managed));
+    let apply = |layout: &mut ImageLayout, part: &Part| {
+        let target = &parts[part];
+        put(layout, part, &target.wanted, targets.postgres_version.as_ref().filter(|_| target.is_changed));
+    };
+    let has_failed = |part: &Part| matches!(part, Part::Node(name) if failed.contains(&name.as_str()));
+    let differs = |part: &&Part| {
+        let mut layout = now.clone();
+        apply(&mut layout, part);
+        parts[*part].is_changed || has_failed(part) || !layout.means_as(now)
+    };
+    let waits = |part: &Part| parts[part].is_changed && parts[part].may_wait && !has_failed(part);
+    let (mut later, mut first): (Vec<Part>, Vec<Part>) = parts.keys().filter(differs).cloned().partition(waits);
+    later.sort_by_key(|part| order.iter().position(|chosen| chosen == part).unwrap_or(order.len()));
+    if !later.is_empty() && !first.iter().any(|part| parts[part].is_changed) {
+        first.push(later.remove(0));
+    }
+    if first.is_empty() && targets.shared != now.image {
+        first.extend(parts.keys().next().cloned());
+    }
+    if first.is_empty() {
+        return Vec::new();
+    }
+    first.sort_by_key(|part| match part {
+        Part::Node(name) => {
+            (failed.first() != Some(&name.as_str()), managed.order.iter().position(|other| other == name))
+        }
+        Part::Service(_) => (true, Some(usize::MAX)),
+    });
+
+    let mut layout = now.clone();
+    for part in &later {
+        put(&mut layout, part, &parts[part].kept, None);
+    }
+    let mut requests = Vec::new();
+    for batch in [first].into_iter().chain(later.into_iter().map(|part| vec![part])) {
+        for part in &batch {
+            apply(&mut layout, part);
+        }
+        requests.push((batch, layout.clone()));
+    }
+    if let Some((_, last)) = requests.last_mut() {
+        last.set_database(targets.shared.clone());
+    }
+    requests
+}

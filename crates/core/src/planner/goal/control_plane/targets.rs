@@ -1,0 +1,248 @@
+//! What each db node and each supporting service is to have in the spec. Each update of the control plane brings all services to
+//! the spec, so those that the plan is not about are kept as they run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::direct;
+use crate::history::{evidence, has_own_trouble};
+use crate::pinning::image_of_manifest;
+use crate::pins::{self, MANIFEST, PinDoc, PinScope};
+use crate::plan::Step;
+use crate::planner::{Draft, Inputs};
+use crate::reference::tag::PgEdgeTag;
+use crate::reference::{ImageRef, digest_of, without_digest};
+use crate::swarm::databases::control_plane::ImageLayout;
+use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
+use crate::text::Problem;
+use crate::text::command::Flag;
+
+/// A db node, or a supporting service by its id. Db nodes come first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Part {
+    Node(String),
+    Service(String),
+}
+
+/// An image as the spec has it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Entry {
+    /// `None` leaves it to the manifest.
+    pub pin: Option<String>,
+    /// The image that the services are expected to run then.
+    pub runs: String,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct PartTarget {
+    pub wanted: Entry,
+    /// What keeps it as it runs, until its turn has come.
+    pub kept: Entry,
+    /// Set if a service gets another image.
+    pub is_changed: bool,
+    /// Unset if it is broken, or its instances differ: no request can then leave it as it runs.
+    pub may_wait: bool,
+    /// The name of a service that fails with the wanted image.
+    pub failing: Option<String>,
+}
+
+/// What one service of a part is to have.
+struct ServiceTarget<'a> {
+    service: &'a Service,
+    wanted: Entry,
+    kept: Entry,
+    /// Set if a pin or its removal says so. Otherwise it is only kept as it runs.
+    is_chosen: bool,
+    fails: bool,
+}
+
+pub(super) struct Targets {
+    pub parts: BTreeMap<Part, PartTarget>,
+    /// The pin that the spec's database is to have.
+    pub shared: Option<String>,
+    /// The version that the pins ask for.
+    pub postgres_version: Option<String>,
+}
+
+/// The pins before and after the plan, those that the operator named, and the images in the control plane's spec.
+struct PinEdit<'a, 'b> {
+    input: &'a Inputs<'b>,
+    steps: &'a [Step],
+    after: PinDoc,
+    named: &'a BTreeSet<PinScope>,
+    layout: &'a ImageLayout,
+}
+
+pub(super) fn tag(image: &str) -> Option<PgEdgeTag> {
+    PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)
+}
+
+pub(super) fn part_of(service: &Service) -> Option<Part> {
+    if is_postgres(service) {
+        Some(Part::Node(member_of(service)))
+    } else {
+        service.label(SERVICE_ID).map(|id| Part::Service(id.to_owned()))
+    }
+}
+
+/// Returns whether a service has an image as the control plane chooses one: without a digest, and with a tag of pgEdge's.
+fn looks_chosen(service: &Service) -> bool {
+    digest_of(service.image()).is_none() && (tag(service.image()).is_some() || !is_postgres(service))
+}
+
+pub(super) fn find(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    layout: &ImageLayout,
+    named: &BTreeSet<PinScope>,
+) -> Result<Targets, Problem> {
+    let edit = PinEdit { input, steps: &draft.steps, after: draft.pins_afterwards(), named, layout };
+    let shared = edit.shared_pin();
+    let mut services: BTreeMap<Part, Vec<ServiceTarget<'_>>> = BTreeMap::new();
+    for service in input.members() {
+        let is_in_spec = |part: &Part| match part {
+            Part::Node(name) => layout.nodes.contains_key(name),
+            Part::Service(id) => layout.services.contains_key(id),
+        };
+        let Some(part) = part_of(service).filter(is_in_spec) else {
+            if draft.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active()) {
+                return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), direct()));
+            }
+            continue;
+        };
+        services.entry(part).or_default().push(edit.target_of(service, shared.as_deref())?);
+    }
+    let mut parts = BTreeMap::new();
+    for (part, services) in services {
+        parts.insert(part, join(&services, layout)?);
+    }
+    let shared = edit.followed_pin(shared, &parts);
+    Ok(Targets { parts, shared, postgres_version: edit.after.postgres_version })
+}
+
+/// Gives the instances of a db node one image. Where they differ unasked, as after half a rollback, it is that of one which works, and
+/// has left the spec.
+fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarget, Problem> {
+    let follows_spec = |target: &ServiceTarget<'_>| target.kept.pin.as_deref() == layout.pin(target.service);
+    let rank = |target: &&ServiceTarget<'_>| (!target.is_chosen, target.fails, follows_spec(target));
+    let leader = services.iter().min_by_key(rank).unwrap_or(&services[0]);
+    let others: Vec<_> = services.iter().filter(|target| !is_same_pin(&target.wanted, &leader.wanted)).collect();
+    if others.iter().any(|other| leader.is_chosen || rank(other) == rank(&leader)) {
+        let db_node = member_of(leader.service);
+        let why = format!("the instances of {db_node} would have different images, and the spec has one");
+        return Err(Problem::new(
+            why,
+            "pin the db node instead of its services: " + Flag::Pin(format!("{db_node}=IMAGE")),
+        ));
+    }
+
+    let has_wanted = |target: &&ServiceTarget<'_>| pins::means(&leader.wanted.runs, target.service.image());
+    let failing = services.iter().filter(has_wanted).find(|target| target.fails);
+    Ok(PartTarget {
+        wanted: leader.wanted.clone(),
+        kept: leader.kept.clone(),
+        is_changed: !services.iter().all(|target| has_wanted(&target)),
+        may_wait: services.iter().all(|target| !target.fails && is_same_pin(&target.kept, &leader.kept)),
+        failing: failing.map(|target| target.service.name.clone()),
+    })
+}
+
+/// An instance that was rolled back may have the digest of the tag that its peers run.
+fn is_same_pin(one: &Entry, other: &Entry) -> bool {
+    one.pin == other.pin || pins::means(&one.runs, &other.runs) || pins::means(&other.runs, &one.runs)
+}
+
+impl PinEdit<'_, '_> {
+    fn clears(&self, key: &PinScope) -> bool {
+        !self.after.pins.contains_key(key) && (self.input.pins.pins.contains_key(key) || self.named.contains(key))
+    }
+
+    /// Returns the image that a service has after the steps so far.
+    fn planned_image<'s>(&'s self, service: &'s Service) -> &'s str {
+        let step = self.steps.iter().filter_map(Step::image).find(|step| step.service == service.id);
+        step.map_or(service.image(), |step| &step.to.image)
+    }
+
+    fn manifest_image(&self, doc: &PinDoc, service: &Service) -> Option<String> {
+        image_of_manifest(doc, service, self.input.world, self.input.facts)
+    }
+
+    /// Returns the pin that the edit gives the spec's database.
+    fn shared_pin(&self) -> Option<String> {
+        let Some(pin) = self.after.pins.get(&PinScope::Group) else {
+            return if self.clears(&PinScope::Group) { None } else { self.layout.image.clone() };
+        };
+        let mut images = self.input.members().map(|service| self.planned_image(service));
+        (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
+    }
+
+    /// Replaces a pin of the database that no db node is to have by that of its heirs: a wrong pin is corrected where it was set.
+    fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<Part, PartTarget>) -> Option<String> {
+        let Inputs { world, group, .. } = *self.input;
+        let instances = || self.input.members().filter(|service| is_postgres(service));
+        let wanted = |service: &Service| Some(parts.get(&part_of(service)?)?.wanted.pin.clone());
+        let is_set = shared.is_some() || self.after.pins.contains_key(&PinScope::Group);
+        if !is_set || instances().any(|service| wanted(service).as_ref() == Some(&shared)) {
+            return shared;
+        }
+        let has_failed =
+            shared.as_ref().is_some_and(|pin| instances().any(|service| evidence(world, service, pin).has_failed()));
+        let inherits = |service: &&Service| {
+            self.after.effective(group, service).is_none_or(|(key, _)| *key == PinScope::Group)
+                && self.layout.nodes.get(&member_of(service)).is_some_and(|node| !node.has_options)
+        };
+        let heir = instances().find(inherits).or_else(|| instances().next().filter(|_| has_failed));
+        heir.and_then(wanted).unwrap_or(shared)
+    }
+
+    /// Returns the pin with which the control plane leaves a service as it runs, in the fewest words.
+    fn keeping_pin(&self, service: &Service) -> Option<String> {
+        let (image, stored) = (service.image(), self.layout.pin(service));
+        let shared = self.layout.image.as_deref().filter(|_| is_postgres(service));
+        if let Some(pin) = stored.into_iter().chain(stored.and(shared)).find(|pin| pins::means(pin, image)) {
+            return Some(pin.to_owned());
+        }
+        let is_of_manifest = self.manifest_image(&PinDoc::default(), service).as_deref() == Some(without_digest(image));
+        let needs_none = is_of_manifest || (stored.is_none() && looks_chosen(service));
+        (!needs_none).then(|| image.to_owned())
+    }
+
+    /// Returns what gives a service the image of the manifest.
+    fn of_manifest(&self, service: &Service) -> Result<Entry, Problem> {
+        let runs = self.manifest_image(&self.after, service).ok_or_else(|| {
+            let why = format!("the manifest's image for {} is not known", member_of(service));
+            Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
+        })?;
+        // The control plane looks into its manifest only for another version, so a newer build has to be named.
+        let is_same_version =
+            tag(&runs).zip(tag(service.image())).is_some_and(|(new, old)| new.postgres == old.postgres);
+        let is_chosen = self.layout.pin(service).is_none() && looks_chosen(service);
+        Ok(Entry { pin: (is_chosen && is_same_version && runs != service.image()).then(|| runs.clone()), runs })
+    }
+
+    fn target_of<'s>(&self, service: &'s Service, shared: Option<&str>) -> Result<ServiceTarget<'s>, Problem> {
+        let Inputs { world, group, .. } = *self.input;
+        let (image, planned) = (service.image(), self.planned_image(service));
+        let pinned = |pin: &str| Entry { pin: Some(pin.to_owned()), runs: pin.to_owned() };
+        let kept =
+            self.keeping_pin(service).map_or_else(|| Entry { pin: None, runs: image.to_owned() }, |pin| pinned(&pin));
+        let is_edited = self.steps.iter().any(|step| step.is_on(&service.id));
+        // A pin that only the spec has stays when a weaker one is cleared.
+        let has_own = self.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
+        let keys = pins::keys_of(group, service);
+        let is_cleared = keys.iter().any(|key| self.clears(key) && !(has_own && *key == PinScope::Group));
+        let chosen = match (self.after.effective(group, service), shared.filter(|_| is_postgres(service))) {
+            (Some((_, MANIFEST)), _) if is_edited => Some(self.of_manifest(service)?),
+            (Some((_, pin)), _) if planned != image || pins::means(pin, planned) => Some(pinned(planned)),
+            (None, Some(shared)) if is_cleared => Some(pinned(shared)),
+            (None, None) if is_cleared && (kept.pin.is_some() || planned != image) => Some(self.of_manifest(service)?),
+            _ => None,
+        };
+        Ok(ServiceTarget {
+            service,
+            is_chosen: chosen.is_some(),
+            wanted: chosen.unwrap_or_else(|| kept.clone()),
+            kept,
+            fails: has_own_trouble(world, service),
+        })
+    }
+}

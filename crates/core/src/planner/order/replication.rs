@@ -1,0 +1,86 @@
+//! What a pgEdge database adds to the rules of its Patroni clusters: its db nodes have to replicate again before the next one stops,
+//! and no task of the control plane goes on behind a rollback.
+
+use std::collections::BTreeSet;
+
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{has_own_trouble, ran_here};
+use crate::plan::{PlannedGate, Step};
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{is_named, short};
+use crate::swarm::databases::control_plane::{ManagedDatabase, OpenTask, ReplicationRule};
+use crate::swarm::{Service, is_postgres, member_of};
+use crate::text::command::Command;
+
+pub(super) fn guard_database(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let restarts_instance = |step: &Step| step.member_rule().is_some_and(|rule| rule.db_node().is_some());
+    let restarted: BTreeSet<String> =
+        draft.steps.iter().filter(|step| restarts_instance(step)).map(|step| step.member.clone()).collect();
+    if !restarted.is_empty() {
+        draft.findings.extend(describe(input, draft.managed, &restarted));
+    }
+    let spreading: Vec<Finding> = draft.steps.iter().filter_map(|step| spreads_trouble(input, step)).collect();
+    draft.findings.extend(spreading);
+    let Some(managed) = draft.managed else { return };
+    let (database, service) = (&input.group.name, &draft.control_plane);
+    for step in draft.steps.iter_mut().filter(|step| step.action.is_active()) {
+        if restarts_instance(step) {
+            let instance = input.service(step).and_then(|service| managed.instance(service));
+            step.add_gates([PlannedGate::Replication(ReplicationRule {
+                database: database.clone(),
+                service: service.clone(),
+                instance: instance.filter(|instance| instance.is_known()).map(|instance| instance.id.clone()),
+                subscriptions: managed.replicating(),
+            })]);
+        }
+        if let Some(task) = managed.open_update.clone().filter(|_| input.is_rollback()) {
+            step.add_gates([PlannedGate::Cancel(OpenTask {
+                database: database.clone(),
+                service: service.clone(),
+                task,
+            })]);
+        }
+    }
+}
+
+/// Warns if an instance gets an image that is new to it, and with which another one does not work.
+fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
+    let world = input.world;
+    let service = input.service(step).filter(|service| is_postgres(service) && step.tries_build())?;
+    let image = &step.image()?.to.image;
+    let has_image = |other: &&Service| is_postgres(other) && is_named(other.image(), image);
+    let other = input.members().filter(has_image).find(|other| {
+        has_own_trouble(world, other) || world.membership(other).is_some_and(|member| member.is_starting)
+    })?;
+    if ran_here(world, service, image) {
+        return None;
+    }
+    let message = format!("{} has {}, and does not work with it", other.name, short(image));
+    let hint = "do not spread it: " + Command::Why(other.name.clone()) + " shows what is wrong there";
+    Some(about(service, Severity::Warning, Code::FailedHere, message).hint(hint))
+}
+
+/// Says what the change will not wait for.
+fn describe(input: &Inputs<'_>, managed: Option<&ManagedDatabase>, restarted: &BTreeSet<String>) -> Option<Finding> {
+    let mut db_nodes = input.members().filter(|service| is_postgres(service)).map(member_of);
+    let first = db_nodes.next()?;
+    db_nodes.find(|other| *other != first)?;
+    let unchecked = |why: String| {
+        let message = format!("the replication between its db nodes is not checked: {why}");
+        Some(input.finding(Severity::Info, Code::SpockReplication, message))
+    };
+    let Some(managed) = managed else { return unchecked("no control plane answers".to_owned()) };
+    let Some(down) = managed.describe_down() else {
+        let unknown = managed.instances.iter().find(|instance| !instance.is_known())?;
+        return unchecked(format!("the control plane does not hear from {}", unknown.db_node));
+    };
+    let message = format!("{down} already, and the change will not wait for it");
+    let is_repair = input.is_rollback() || !restarted.iter().any(|db_node| managed.takes_writes(db_node));
+    Some(if is_repair {
+        input.finding(Severity::Info, Code::SpockReplication, message)
+    } else {
+        input
+            .finding(Severity::Warning, Code::SpockReplication, message)
+            .hint("repair that first, unless this change does")
+    })
+}

@@ -1,0 +1,252 @@
+//! The instances of a database as its control plane sees them, and the replication between its db nodes. The control plane itself
+//! checks neither: its task completes while every subscription is down.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{ManagedDatabase, entries, text};
+use crate::swarm::ServiceId;
+use crate::text::{clean, join_names};
+
+/// The most subscriptions that a sentence names.
+const NAMED: usize = 4;
+
+/// A PostgreSQL server of a database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Instance {
+    pub id: String,
+    pub db_node: String,
+    pub state: String,
+    /// `primary` or `replica` within its db node; empty if the control plane does not know.
+    pub role: String,
+    pub version: String,
+    pub error: Option<String>,
+    /// The db nodes whose writes it is to get, each with the status of that subscription. Only a primary has any.
+    providers: Vec<(String, String)>,
+}
+
+/// The way of the writes from one db node to another.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
+#[display("from {from} to {to}")]
+pub struct Subscription {
+    pub from: String,
+    pub to: String,
+}
+
+/// What has to hold again after the restart of an instance, before the next one stops.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicationRule {
+    pub database: String,
+    /// The control plane's service in the swarm, for the case that no address is configured.
+    pub service: Option<ServiceId>,
+    /// The id of the instance, unless the control plane knew nothing of it.
+    pub instance: Option<String>,
+    /// Those that replicated when the plan was made.
+    pub subscriptions: BTreeSet<Subscription>,
+}
+
+/// Why an instance needs attention.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum InstanceTrouble {
+    Error(String),
+    NoPrimary,
+    /// Its writes do not reach these db nodes. The fault may be at either end.
+    NotReplicated(Vec<String>),
+}
+
+/// Keeps what failed and the reason, without the chain of calls between them.
+fn brief(error: &str) -> String {
+    let mut clauses = error.split(": ").map(str::trim).filter(|clause| !clause.starts_with('"'));
+    let first = clauses.next().unwrap_or_default();
+    clean(&clauses.last().map_or_else(|| first.to_owned(), |last| format!("{first}: {last}")))
+}
+
+impl Instance {
+    pub(super) fn read(instance: &Value) -> Self {
+        let provider = |subscription: &Value| (text(&subscription["provider_node"]), text(&subscription["status"]));
+        Self {
+            id: text(&instance["id"]),
+            db_node: text(&instance["node_name"]),
+            state: text(&instance["state"]),
+            role: text(&instance["postgres"]["role"]),
+            version: text(&instance["postgres"]["version"]),
+            error: instance["error"].as_str().filter(|error| !error.is_empty()).map(brief),
+            providers: entries(&instance["spock"]["subscriptions"]).iter().map(provider).collect(),
+        }
+    }
+
+    /// Returns whether the control plane hears from it. It does not while its own server on that host is down.
+    pub(crate) fn is_known(&self) -> bool {
+        self.state != "unknown"
+    }
+
+    pub(crate) fn takes_writes(&self) -> bool {
+        self.is_known() && self.error.is_none() && self.role == "primary"
+    }
+
+    /// Describes role, state and version: `primary, available, 17.9`. Beside an error, they are guesses.
+    pub(crate) fn describe(&self) -> String {
+        let words = [&self.role, &self.state, &self.version].map(String::as_str);
+        let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
+        match &self.error {
+            Some(error) => error.clone(),
+            None if known.is_empty() => "it reports no state".to_owned(),
+            None => known.join(", "),
+        }
+    }
+}
+
+impl InstanceTrouble {
+    pub(crate) fn describe(&self) -> String {
+        match self {
+            Self::Error(error) => error.clone(),
+            Self::NoPrimary => "its db node has no primary".to_owned(),
+            Self::NotReplicated(to) => format!("replication to {} is down", join_names(to, NAMED)),
+        }
+    }
+}
+
+/// Says that these subscriptions are down.
+fn describe_down<'a>(subscriptions: impl IntoIterator<Item = &'a Subscription>) -> Option<String> {
+    let ways: Vec<String> = subscriptions.into_iter().map(Subscription::to_string).collect();
+    (!ways.is_empty()).then(|| format!("replication {} is down", join_names(&ways, NAMED)))
+}
+
+impl ManagedDatabase {
+    pub(crate) fn instances_of<'a>(&'a self, db_node: &'a str) -> impl Iterator<Item = &'a Instance> {
+        self.instances.iter().filter(move |instance| instance.db_node == db_node)
+    }
+
+    pub(crate) fn takes_writes(&self, db_node: &str) -> bool {
+        self.instances_of(db_node).any(Instance::takes_writes)
+    }
+
+    fn subscriptions_with(&self, statuses: &[&str]) -> BTreeSet<Subscription> {
+        let mut found = BTreeSet::new();
+        for instance in self.instances.iter().filter(|instance| instance.takes_writes()) {
+            let chosen = instance.providers.iter().filter(|(_, status)| statuses.contains(&status.as_str()));
+            found.extend(chosen.map(|(from, _)| Subscription { from: from.clone(), to: instance.db_node.clone() }));
+        }
+        found
+    }
+
+    /// Returns the subscriptions that work. One still reads as replicating for a while after its provider has stopped.
+    pub(crate) fn replicating(&self) -> BTreeSet<Subscription> {
+        let mut all = self.subscriptions_with(&["replicating"]);
+        all.retain(|subscription| self.takes_writes(&subscription.from));
+        all
+    }
+
+    fn down(&self) -> BTreeSet<Subscription> {
+        self.subscriptions_with(&["down", "disabled"])
+    }
+
+    /// Names the subscriptions that are down, if any are.
+    pub fn describe_down(&self) -> Option<String> {
+        describe_down(&self.down())
+    }
+
+    /// Returns why an instance needs attention. `is_starting` says whether a db node has just been restarted, and so needs a moment.
+    pub(crate) fn trouble(&self, instance: &Instance, is_starting: impl Fn(&str) -> bool) -> Option<InstanceTrouble> {
+        let own = &instance.db_node;
+        if is_starting(own) {
+            return None;
+        }
+        if let Some(error) = &instance.error {
+            return Some(InstanceTrouble::Error(error.clone()));
+        }
+        if self.is_degraded() && instance.state != "available" {
+            let why = format!("the control plane calls it {}, and its database degraded", instance.state);
+            return Some(InstanceTrouble::Error(why));
+        }
+        let is_settled = self.activity().is_none() && self.instances_of(own).all(Instance::is_known);
+        if is_settled && !self.takes_writes(own) {
+            return Some(InstanceTrouble::NoPrimary);
+        }
+        // A subscription is also down while its provider is, which is the provider's trouble then.
+        let down = self.down().into_iter().filter(|down| down.from == *own && !is_starting(&down.to));
+        let to: Vec<String> = down.map(|down| down.to).collect();
+        (instance.takes_writes() && !to.is_empty()).then_some(InstanceTrouble::NotReplicated(to))
+    }
+
+    /// Says which of a rule's subscriptions do not replicate.
+    pub fn lacking_subscriptions(&self, rule: &ReplicationRule) -> Option<String> {
+        describe_down(rule.subscriptions.difference(&self.replicating()))
+    }
+
+    /// Says what the instance of a rule lacks, or else its subscriptions.
+    pub fn lack(&self, rule: &ReplicationRule) -> Option<String> {
+        let own = self.instances.iter().find(|instance| Some(&instance.id) == rule.instance.as_ref());
+        let error = own.and_then(|own| own.error.as_ref()).map(|error| format!("the control plane reports: {error}"));
+        error.or_else(|| self.lacking_subscriptions(rule))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Answers;
+    use super::*;
+    use crate::time::Time;
+
+    macro_rules! captured {
+        ($name:literal) => {
+            include_str!(concat!("../../../../../../tests/captures/pgedge/", $name, ".json"))
+        };
+    }
+
+    fn read(database: &str, hosts: &str) -> ManagedDatabase {
+        let [database, hosts] = [database, hosts].map(|text| serde_json::from_str::<Value>(text).unwrap());
+        let version = serde_json::json!({ "version": "v0.10.0-rc.1" });
+        let answers =
+            Answers { version: &version, database: &database, tasks: &Value::Null, hosts: &hosts, services: &[] };
+        ManagedDatabase::read(answers, None, Time(0)).unwrap()
+    }
+
+    #[test]
+    fn each_answer_of_the_real_control_plane_has_its_state() {
+        const REFUSED: &str = "failed to connect to instance: connection refused";
+        let stopped = "instance stopped: no postgres container found";
+        let cases: [(&str, &[&str], usize); 6] = [
+            (captured!("database-healthy"), &["", "", ""], 2),
+            (captured!("database-failed"), &["", ""], 2),
+            (captured!("database-crashing"), &[stopped, ""], 0),
+            (captured!("database-nostart"), &[REFUSED; 3], 0),
+            (captured!("database-norepl"), &["replication to n2 is down", "replication to n1 is down"], 0),
+            (captured!("database-host-down"), &["", ""], 0),
+        ];
+        for (text, troubles, replicating) in cases {
+            let managed = read(text, captured!("hosts-healthy"));
+            let trouble = |instance| managed.trouble(instance, |_| false).map(|one| one.describe()).unwrap_or_default();
+            assert_eq!(managed.instances.iter().map(trouble).collect::<Vec<_>>(), troubles);
+            assert_eq!(managed.replicating().len(), replicating, "{troubles:?}");
+            assert!(managed.instances.iter().all(|instance| managed.trouble(instance, |_| true).is_none()));
+            assert!(managed.unreachable.is_empty() && managed.losses.is_empty());
+        }
+        assert_eq!(read(captured!("database-host-down"), captured!("hosts-unreachable")).unreachable, ["host-2"]);
+    }
+
+    #[test]
+    fn a_db_node_of_replicas_has_no_primary() {
+        let text = captured!("database-failed").replacen("\"primary\"", "\"replica\"", 1);
+        let managed = read(&text, captured!("hosts-healthy"));
+        let troubles: Vec<_> = managed.instances.iter().map(|instance| managed.trouble(instance, |_| false)).collect();
+        assert_eq!(troubles, [Some(InstanceTrouble::NoPrimary), None]);
+    }
+
+    #[test]
+    fn a_rule_asks_only_for_what_replicated_before() {
+        let before = read(captured!("database-failed"), "{}");
+        let mut rule = ReplicationRule {
+            database: String::new(),
+            service: None,
+            instance: None,
+            subscriptions: before.replicating(),
+        };
+        let after = read(captured!("database-norepl"), "{}");
+        assert_eq!(after.lack(&rule).unwrap(), "replication from n1 to n2, from n2 to n1 is down");
+        rule.subscriptions = after.replicating();
+        assert_eq!(after.lack(&rule), None);
+    }
+}

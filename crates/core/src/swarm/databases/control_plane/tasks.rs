@@ -1,0 +1,72 @@
+//! The tasks of the control plane that change a database's spec.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{Instance, entries, text};
+use crate::swarm::ServiceId;
+
+/// A task that a plan cancels before it touches a service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenTask {
+    pub database: String,
+    /// The control plane's service in the swarm, for the case that no address is configured.
+    pub service: Option<ServiceId>,
+    pub task: String,
+}
+
+/// Returns whether a task with this status may still change something.
+pub fn is_open(status: &Value) -> bool {
+    matches!(status.as_str(), Some("pending" | "running" | "canceling"))
+}
+
+fn updates(tasks: &Value) -> impl Iterator<Item = &Value> {
+    entries(&tasks["tasks"]).iter().filter(|task| matches!(task["type"].as_str(), Some("update" | "upgrade")))
+}
+
+/// Returns the id of the newest update in a list of tasks, and whether it is still open.
+pub fn newest_update(tasks: &Value) -> Option<(String, bool)> {
+    updates(tasks).next().map(|task| (text(&task["task_id"]), is_open(&task["status"])))
+}
+
+/// Returns whether an error or a line of a task is about an instance.
+pub fn names_instance(message: &str, instance: &str) -> bool {
+    let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '_';
+    message.split("::").skip(1).any(|rest| rest.split(|letter| !is_part(letter)).next() == Some(instance))
+}
+
+/// Returns the instances at which an update has failed since the last one that completed; `None` if none has failed. The next task
+/// first deploys what those had then, whatever its spec says, except to the first instance of the spec.
+pub(super) fn failed_instances(tasks: &Value, instances: &[Instance]) -> Option<Vec<String>> {
+    let since = updates(tasks).take_while(|task| task["status"] != "completed");
+    let errors: Vec<String> =
+        since.filter(|task| task["status"] == "failed").map(|task| text(&task["error"])).collect();
+    let ids = instances.iter().map(|instance| instance.id.clone());
+    errors.first().map(|_| ids.filter(|id| errors.iter().any(|error| names_instance(error, id))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_failure_counts_until_an_update_completes() {
+        let log: Value =
+            serde_json::from_str(include_str!("../../../../../../tests/captures/pgedge/log-retry.json")).unwrap();
+        let error = &entries(&log["entries"]).last().unwrap()["fields"]["error"];
+        let instances = ["storefront-n2-9", "storefront-n2-9ptayhma"].map(|id| Instance::read(&json!({ "id": id })));
+        for (statuses, failed) in [
+            (&["failed", "completed"][..], true),
+            (&["canceled", "failed"], true),
+            (&["canceled", "completed"], false),
+            (&["completed", "failed"], false),
+        ] {
+            let tasks: Vec<_> =
+                statuses.iter().map(|status| json!({ "type": "update", "status": status, "error": error })).collect();
+            let expected = failed.then(|| vec!["storefront-n2-9ptayhma".to_owned()]);
+            assert_eq!(failed_instances(&json!({ "tasks": tasks }), &instances), expected, "{statuses:?}");
+        }
+    }
+}

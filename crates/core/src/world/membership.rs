@@ -1,0 +1,127 @@
+//! What is known of a service as a member of a database, from Patroni and from pgEdge's control plane.
+
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::databases::control_plane::{InstanceTrouble, ManagedDatabase};
+use crate::swarm::databases::patroni::{MemberState, Source, Survey};
+use crate::swarm::{GroupKey, Service, is_postgres, member_of};
+use crate::time::Time;
+
+/// The time in which the control plane gets to see that a restarted db node works: PostgreSQL starts, Spock connects, and it asks
+/// every 5 s. Two answers within this time are about the same state.
+const CATCHES_UP: Duration = Duration::from_secs(30);
+
+/// What is known of a service as a member of a database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Membership {
+    /// `primary`, `replica` or `unknown`.
+    pub role: String,
+    pub streams: Option<bool>,
+    /// The bytes by which it is behind.
+    pub lag: Option<u64>,
+    /// All of that in words.
+    pub text: String,
+    /// Why it needs attention.
+    pub trouble: Option<String>,
+    /// Set if that is a subscription, which another service may have broken.
+    pub(crate) is_about_replication: bool,
+    /// Set if it would be in trouble, but its db node has only just restarted.
+    pub(crate) is_starting: bool,
+    pub source: &'static str,
+    pub at: Time,
+}
+
+impl World {
+    /// Returns what is known of a service as a member of a database. Patroni knows more, but the control plane is asked more often.
+    pub fn membership(&self, service: &Service) -> Option<Membership> {
+        if !self.has_database_reports() {
+            return None;
+        }
+        let group = GroupKey::of(service);
+        let managed = self.managed(&group).and_then(|managed| self.by_control_plane(managed, service));
+        let patroni = self.survey(&group).and_then(|survey| self.by_patroni(survey, service));
+        match (managed, patroni) {
+            (Some(managed), Some(patroni)) if managed.at.since(patroni.at) < CATCHES_UP => {
+                let says_more = patroni.source != Source::Log.label() || managed.role == "unknown";
+                let is_starting = managed.is_starting;
+                let (first, second) = if says_more { (patroni, managed) } else { (managed, patroni) };
+                let troubled = if first.trouble.is_some() { first.clone() } else { second };
+                Some(Membership {
+                    trouble: troubled.trouble,
+                    is_about_replication: troubled.is_about_replication,
+                    is_starting,
+                    ..first
+                })
+            }
+            (managed, patroni) => managed.or(patroni),
+        }
+    }
+
+    fn by_control_plane(&self, managed: &ManagedDatabase, service: &Service) -> Option<Membership> {
+        let (instance, group) = (managed.instance(service)?, GroupKey::of(service));
+        let is_starting = |db_node: &str| {
+            let instances = self.members(&group).filter(|other| is_postgres(other) && member_of(other) == db_node);
+            let mut starts = instances.flat_map(|other| self.running_tasks(&other.id)).filter_map(|task| task.since);
+            starts.any(|start| managed.at.since(start) < CATCHES_UP)
+        };
+        let trouble = managed.trouble(instance, is_starting);
+        let has_role = !instance.role.is_empty() && instance.error.is_none();
+        Some(Membership {
+            role: if has_role { instance.role.clone() } else { "unknown".to_owned() },
+            streams: None,
+            lag: None,
+            text: instance.describe(),
+            is_about_replication: matches!(trouble, Some(InstanceTrouble::NotReplicated(_))),
+            is_starting: trouble.is_none() && managed.trouble(instance, |_| false).is_some(),
+            trouble: trouble.map(|trouble| trouble.describe()),
+            source: "control plane",
+            at: managed.at,
+        })
+    }
+
+    fn by_patroni(&self, survey: &Survey, service: &Service) -> Option<Membership> {
+        let is_replaced = self.tasks(&service.id).iter().any(|task| task.created > Some(survey.at));
+        let (cluster, member) = survey.find(&service.id).filter(|_| !is_replaced)?;
+        let is_logged = member.logged.is_some() && member.streams.is_none();
+        let paused = if cluster.is_paused { ", Patroni paused" } else { "" };
+        let citus = if cluster.is_citus { ", Citus (not supported)" } else { "" };
+        Some(Membership {
+            role: member.role().to_owned(),
+            streams: member.streams,
+            lag: member.lag,
+            text: format!("{}{paused}{citus}", member.describe()),
+            trouble: cluster.trouble(member),
+            is_about_replication: false,
+            is_starting: false,
+            source: if is_logged { Source::Log } else { survey.source }.label(),
+            at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),
+        })
+    }
+
+    /// Returns a survey with what the control plane says of the members whose Patroni has not answered.
+    pub(crate) fn with_instances(&self, group: &GroupKey, mut survey: Survey) -> Survey {
+        let managed = self.managed(group).filter(|managed| survey.at.since(managed.at) < CATCHES_UP);
+        let silent = survey.clusters.iter_mut().filter(|cluster| !cluster.has_answered);
+        for member in silent.flat_map(|cluster| &mut cluster.members).filter(|member| !member.is_primary()) {
+            let instance = || managed?.instance(self.services.get(member.service.as_ref()?)?);
+            member.state = match (instance(), member.state) {
+                (Some(instance), _) if instance.error.is_some() => MemberState::Down,
+                (Some(instance), MemberState::Unknown) if instance.takes_writes() => MemberState::Primary,
+                (Some(instance), MemberState::Unknown) if instance.role == "replica" => MemberState::Replica,
+                (_, state) => state,
+            };
+        }
+        survey
+    }
+
+    /// Returns whether another member of a service's Patroni cluster is in trouble too. Their order then decides about rows.
+    pub(crate) fn has_troubled_peer(&self, service: &Service) -> bool {
+        let members = self.patroni_members(&GroupKey::of(service));
+        let Some(own) = members.iter().find(|member| member.id == service.id && member.is_certain) else {
+            return false;
+        };
+        let mut peers = members.iter().filter(|member| member.id != own.id && member.db_node == own.db_node);
+        peers.any(|peer| self.state(&peer.id).is_trouble())
+    }
+}

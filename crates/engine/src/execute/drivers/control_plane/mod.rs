@@ -1,0 +1,196 @@
+//! The driver of steps that pgEdge's control plane carries out. pinnace posts the request, and watches; once a step fails, it
+//! cancels the task. The way back is direct, because it must work when the API does not.
+
+mod request;
+mod task;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::plan::{DelegatedStep, Direction, GateWait, SpecImage, Step, StepState, edits};
+use pinnace_core::swarm::EditableFields;
+use pinnace_core::swarm::databases::control_plane::Delegation;
+use pinnace_core::text::command::Command;
+use pinnace_core::text::command::Flag;
+use pinnace_core::text::hint::Hint;
+use pinnace_core::text::problem::Problem;
+
+use self::request::RequestEnd;
+use super::{Begun, Driver, service, spec_edit};
+use crate::databases::ControlPlane;
+use crate::docker::{Docker, DockerError};
+use crate::execute::gates::Gates;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{WatchEnd, converge};
+
+/// The interval between two questions to the control plane.
+const LOOK: Duration = Duration::from_secs(1);
+
+#[async_trait]
+impl Driver for DelegatedStep {
+    async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
+        match turn.direction {
+            Direction::Forward => forward(&self.request, run).await.map(|()| None),
+            Direction::Back => back(self, run, turn).await.map(|()| None),
+        }
+    }
+
+    async fn moved(&self, docker: &Docker, step: &Step) -> Result<Option<String>, DockerError> {
+        let image = &self.image;
+        Ok(service::other_image(&docker.get_for_update(&image.service).await?, &step.name, &image.from.image))
+    }
+}
+
+/// Returns the steps that share a request.
+fn steps_of(request: &Delegation, run: &ChangeRun) -> Vec<(usize, Step)> {
+    let mut steps = run.steps_in(|_| true);
+    steps.retain(|(_, step)| step.via() == Some(request));
+    steps
+}
+
+fn spec_stays(database: &str) -> Hint {
+    let apply = Command::Apply(format!("database/{database}"), vec![Flag::ViaControlPlane]);
+    "the control plane's spec keeps the new image: " + apply + " corrects that"
+}
+
+async fn forward(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseLost> {
+    let mut steps = steps_of(request, run);
+    steps.retain(|(at, _)| run.state_of(*at).is_open());
+    let Some((first, step)) = steps.first().cloned() else { return Ok(()) };
+    let places: Vec<usize> = steps.iter().map(|(at, _)| *at).collect();
+    run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Check, direction: Direction::Forward });
+    let has_failure = !run.steps_in(|state| state != StepState::Done && !state.is_open()).is_empty();
+    if has_failure && run.state_of(first) == StepState::Untouched {
+        let problem = Problem::new("its request builds on one that has failed", "plan again").causing("not started");
+        return refuse(run, &places, &problem).await;
+    }
+    if run.stops_for_others(first, &step).await? {
+        return Ok(());
+    }
+    for (at, step) in &steps {
+        let turn = Turn::forward(*at, step);
+        if run.state_of(*at) != StepState::Untouched {
+            continue;
+        }
+        match Gates::before(run, turn).await? {
+            None => {}
+            Some(WatchEnd::Failed(problem)) => return refuse(run, &places, &problem).await,
+            Some(end) => return spec_edit::not_posted(run, turn, end).await,
+        }
+    }
+    let mut known = (run.state_of(first) == StepState::Untouched).then(BTreeSet::new);
+    if let Some(known) = &mut known {
+        for image in steps.iter().filter_map(|(_, step)| step.image()) {
+            known.extend(run.cluster.docker.tasks_of(&image.service).await.into_iter().flatten().map(|task| task.id));
+        }
+    }
+    match request::post(request, run, &places).await? {
+        RequestEnd::Interrupted => Ok(()),
+        RequestEnd::Accepted(api, id) => {
+            task::watch(run, request, (*api, id), steps, known).await?;
+            abandon_after_failure(request, run).await
+        }
+        RequestEnd::Ended(StepState::RolledBack, problem) => refuse(run, &places, &problem).await,
+        RequestEnd::Ended(state, problem) => {
+            run.fail(first, problem);
+            run.mark_all(&places, state).await
+        }
+    }
+}
+
+/// Marks steps whose services have not been touched.
+async fn refuse(run: &mut ChangeRun, places: &[usize], problem: &Problem) -> Result<(), LeaseLost> {
+    for at in places {
+        run.fail(*at, problem.clone());
+        run.mark(*at, StepState::RolledBack, None).await?;
+    }
+    Ok(())
+}
+
+/// Ends a request of which a step has failed. A db node has one image in the spec, so its other instances fail with it.
+async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseLost> {
+    let steps = steps_of(request, run);
+    let has_failed = |at: usize| matches!(run.state_of(at), StepState::Failed | StepState::Superseded);
+    let Some((culprit, failed)) = steps.iter().find(|(at, _)| has_failed(*at)) else { return Ok(()) };
+    cancel(request, run, *culprit).await?;
+    for (at, step) in &steps {
+        let is_peer = run.state_of(*at) == StepState::Done && step.member == failed.member && step.tries_build();
+        let Some(image) = step.image().filter(|_| is_peer || run.state_of(*at) == StepState::Updating) else {
+            continue;
+        };
+        let now = spec_edit::read(image, run, &mut 0).await?;
+        let hint = Command::Why(failed.name.clone()) + " has more details";
+        if now.is_some_and(|now| now.service.image() != image.from.image) {
+            run.fail(*at, Problem::new(format!("it was updated together with {}, which failed", failed.name), hint));
+            run.mark(*at, StepState::Failed, None).await?;
+        } else {
+            refuse(run, &[*at], &Problem::new("not started: the task ended before its turn", hint)).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Cancels the task of a request if that is open, and waits until it has ended: it would take a rollback for its own success.
+async fn cancel(request: &Delegation, run: &mut ChangeRun, at: usize) -> Result<(), LeaseLost> {
+    let (database, began) = (&request.database, run.now());
+    loop {
+        run.keeper.fresh().await?;
+        let has_ended = async {
+            let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
+            let is_ours = api.spec(database).await?.layout().means_as(&request.after);
+            match api.newest_task(database).await? {
+                Some((task, true)) if is_ours => api.cancel(database, &task).await,
+                _ => Ok(true),
+            }
+        };
+        let note = match has_ended.await {
+            Ok(false) if run.now() < began + run.options.stuck => {
+                run.show_wait(
+                    at,
+                    Some(GateWait::Cluster("cancelling the control plane's task".to_owned())),
+                    Vec::new(),
+                );
+                tokio::time::sleep(LOOK).await;
+                continue;
+            }
+            Ok(true) if run.now() < began + LOOK => return Ok(()),
+            Ok(true) => "the control plane's task is cancelled".to_owned(),
+            Ok(false) => "the control plane's task is still being cancelled".to_owned(),
+            Err(why) => format!("the control plane's task may still be running: {why}"),
+        };
+        run.show_wait(at, None, Vec::new());
+        run.note(at, note);
+        return Ok(());
+    }
+}
+
+/// Gives a service its image again, whichever one the control plane has given it.
+async fn back(delegated: &DelegatedStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
+    let DelegatedStep { request, image } = delegated;
+    if run.state_of(turn.at) == StepState::Failed && !run.progress.ordered_back {
+        abandon_after_failure(request, run).await?;
+    } else {
+        cancel(request, run, turn.at).await?;
+    }
+    let is_told = run.progress.steps.iter().any(|step| step.notes.contains(&spec_stays(&request.database)));
+    if !is_told && !image.keeps_image() {
+        run.note(turn.at, spec_stays(&request.database));
+    }
+
+    let mut step = turn.step.clone();
+    let now = spec_edit::read(image, run, &mut 0).await?.map(|now| now.service);
+    let is_theirs = |now: &_| run.state_of(turn.at) != StepState::Done || request.allows(now);
+    if let Some((now, own)) = now.filter(|now| now.image() != image.from.image && is_theirs(now)).zip(step.image_mut())
+    {
+        let before = EditableFields { image: image.from.image.clone(), ..now.editable_fields.clone() };
+        (own.to, own.edits) = (SpecImage::new(now.image()), edits(&before, &now.editable_fields));
+    }
+    let Some(image) = step.image().filter(|image| !image.edits.is_empty()) else {
+        return run.mark(turn.at, StepState::RolledBack, None).await;
+    };
+    let posted = image.begin(run, Turn { step: &step, ..turn }).await?;
+    converge(run, Vec::from_iter(posted)).await
+}

@@ -1,0 +1,95 @@
+//! Gets a request into the control plane's spec. It has no precondition and cannot be fenced: doubt is settled by reading the spec
+//! back, and the same request again is harmless.
+
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::plan::{Direction, StepState};
+use pinnace_core::swarm::databases::control_plane::Delegation;
+use pinnace_core::text::problem::Problem;
+
+use super::LOOK;
+use crate::databases::{ControlPlane, NotAccepted};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+
+/// How often a request is sent whose answer got lost.
+const POSTS: u32 = 3;
+
+pub(super) enum RequestEnd {
+    /// The task that carries it out.
+    Accepted(Box<ControlPlane>, String),
+    /// The steps get this state, for this reason.
+    Ended(StepState, Problem),
+    /// An order arrived.
+    Interrupted,
+}
+
+/// Gets the request into the spec, unless it is there.
+pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<RequestEnd, LeaseLost> {
+    let (first, database, clock) = (places[0], &request.database, run.cluster.docker.clock());
+    let refused =
+        |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
+    let (began, mut posts) = (clock.boottime(), 0);
+    loop {
+        let read = async {
+            let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
+            let (spec, task) = (api.spec(database).await?, api.newest_task(database).await?);
+            Ok::<_, String>((api, spec, task))
+        };
+        let (api, spec, task) = match read.await {
+            Ok(read) => read,
+            Err(why) if run.state_of(first) == StepState::Untouched => return Ok(refused(why)),
+            Err(why) if clock.boottime().saturating_sub(began) > run.options.stuck => {
+                return Err(LeaseLost::Stuck(why));
+            }
+            Err(why) => {
+                run.trouble(&why);
+                if is_interrupted(run).await? {
+                    return Ok(RequestEnd::Interrupted);
+                }
+                continue;
+            }
+        };
+        run.trouble("");
+        let (layout, is_same) = (spec.layout(), spec.has_rest(&request.rest));
+        let is_announced = run.state_of(first) == StepState::Updating;
+        // A request that leaves the layout as it is shows only by its task.
+        let is_sent = posts > 0 || task.as_ref().is_some_and(|(_, is_open)| *is_open);
+        let has_landed = layout.means_as(&request.after) && (is_sent || !layout.means_as(&request.before));
+        if is_announced
+            && has_landed
+            && let Some((task, _)) = task
+        {
+            return Ok(RequestEnd::Accepted(Box::new(api), task));
+        }
+        if !is_same || !(layout.means_as(&request.before) || layout.means_as(&request.after)) {
+            let problem = Problem::new(
+                "the database's spec has changed since the plan was made",
+                "find out who changed it, then plan again",
+            );
+            return Ok(RequestEnd::Ended(StepState::Superseded, problem));
+        }
+        if posts == POSTS {
+            return Err(LeaseLost::Stuck("the control plane neither accepts nor refuses the update".to_owned()));
+        }
+        if !is_announced {
+            run.mark_all(places, StepState::Updating).await?;
+            // The spec is compared again, so that nothing but that read comes before the request.
+            continue;
+        }
+        run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Update, direction: Direction::Forward });
+        run.keeper.fresh().await?;
+        posts += 1;
+        match api.post(request, spec).await {
+            Ok(task) => return Ok(RequestEnd::Accepted(Box::new(api), task)),
+            Err(NotAccepted::Refused(why)) if posts == 1 => return Ok(refused(why)),
+            Err(NotAccepted::Refused(why) | NotAccepted::Unknown(why)) => run.trouble(&why),
+        }
+        tokio::time::sleep(LOOK).await;
+    }
+}
+
+/// Waits a moment; returns whether an order ends the wait for the control plane.
+async fn is_interrupted(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
+    // The order to stop does not, like on a way back: the task is under way.
+    Ok(run.is_called_off_after(LOOK, Direction::Back).await? || run.progress.going_back)
+}

@@ -1,0 +1,247 @@
+//! The watch over the services of a request while the control plane's task goes on. From the moment at which a service has its new
+//! image, it is judged like one that pinnace has updated itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::change::ChangeEventKind;
+use pinnace_core::plan::{GateWait, ImageStep, SpecImage, Step};
+use pinnace_core::swarm::Service;
+use pinnace_core::swarm::databases::control_plane::{Delegation, INSTANCE, is_open, names_instance};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::masked_lines;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
+use tokio::sync::Mutex;
+
+use super::super::image::ImageMemory;
+use super::super::spec_edit::{self, SpecEditor};
+use super::{LOOK, spec_stays};
+use crate::databases::ControlPlane;
+use crate::docker::ServiceRevision;
+use crate::execute::edited_object::Revision as _;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::{Observer, Posted, Watch, WatchEnd, converge};
+
+/// A task of the control plane, as far as its log was read.
+struct Task<'a> {
+    api: ControlPlane,
+    request: &'a Delegation,
+    id: String,
+    /// The steps of its request, each with the id of its instance, else the name of its service.
+    instances: BTreeMap<usize, String>,
+    /// The step that its log was last about.
+    current: usize,
+    /// The last entry that was read, when that was tried, and when it succeeded.
+    after: Option<String>,
+    looked: Option<Duration>,
+    heard: Duration,
+    state: TaskState,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+enum TaskState {
+    Open,
+    Completed,
+    /// Why, and the step that this is about.
+    Failed(usize, Problem),
+    /// A step has failed, so the others are no longer watched.
+    Abandoned,
+}
+
+impl Task<'_> {
+    fn step_in(&self, message: &str) -> Option<usize> {
+        self.instances.iter().find(|(_, id)| names_instance(message, id)).map(|(at, _)| *at)
+    }
+
+    async fn follow(&mut self, run: &mut ChangeRun) -> Result<(), LeaseLost> {
+        if self.state != TaskState::Open || self.looked.is_some_and(|last| run.now() < last + LOOK) {
+            return Ok(());
+        }
+        self.looked = Some(run.now());
+        let log = match self.api.log(&self.request.database, &self.id, self.after.as_deref()).await {
+            Ok(log) => log,
+            Err(why) if run.now().saturating_sub(self.heard) > run.options.stuck => return Err(LeaseLost::Stuck(why)),
+            Err(why) => {
+                match ControlPlane::find(&run.cluster, self.request.service.as_ref()).await {
+                    Ok(other) => self.api = other,
+                    Err(_) => run.trouble(&why),
+                }
+                return Ok(());
+            }
+        };
+        self.heard = run.now();
+        let entries = log["entries"].as_array().into_iter().flatten();
+        let messages: Vec<String> =
+            entries.map(|entry| entry["message"].as_str().unwrap_or_default().to_owned()).collect();
+        for (message, masked) in messages.iter().zip(masked_lines(&messages, &[], &[])) {
+            self.current = self.step_in(message).unwrap_or(self.current);
+            run.emit(ChangeEventKind::Logged { unit: self.current, text: clean(&masked) });
+            // Each instance has that line.
+            let leads = run.record.plan.steps[self.current].member_rule().is_some_and(|rule| rule.switches_over);
+            if leads && message.starts_with("updating resource swarm.switchover::") {
+                run.note(self.current, "the control plane switches the primary over");
+            }
+        }
+        self.after = log["last_entry_id"].as_str().map(str::to_owned).or(self.after.take());
+        match log["task_status"].as_str() {
+            Some("completed") => self.state = TaskState::Completed,
+            Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
+                let error = self.api.error(&self.request.database, &self.id).await;
+                let at = error.as_ref().and_then(|error| self.step_in(error)).unwrap_or(self.current);
+                let why = error.map(|error| format!(": {error}")).unwrap_or_default();
+                let why = format!("the control plane's task is {}{why}", clean(status));
+                self.state = TaskState::Failed(at, Problem::new(why, spec_stays(&self.request.database)));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// The watch over one service of a request.
+struct ServiceWatch<'a> {
+    task: Arc<Mutex<Task<'a>>>,
+    request: &'a Delegation,
+    /// Its step, with the image that the control plane has chosen.
+    image: ImageStep,
+    /// The tasks from before the request, if this process posted it.
+    known: Option<BTreeSet<String>>,
+    /// Set once the service is judged.
+    memory: Option<ImageMemory>,
+    has_converged: bool,
+}
+
+impl ServiceWatch<'_> {
+    /// Returns whether the control plane has done its part for the service, or why that is not what was asked for.
+    fn has_arrived(
+        &mut self,
+        run: &mut ChangeRun,
+        at: usize,
+        service: &Service,
+        is_open: bool,
+    ) -> Result<bool, Problem> {
+        let (image, is_planned) = (clean(service.image()), service.image() == self.image.to.image);
+        if service.image() == self.image.from.image {
+            if is_open || is_planned {
+                return Ok(!is_open);
+            }
+            // The spec names the tag, and the service has that with its digest.
+            if self.request.after.pin(service).is_some() && self.request.allows(service) {
+                self.image.to = self.image.from.clone();
+                return Ok(true);
+            }
+            let hint = "read its spec (" + Command::Pins(service.name.clone()) + "), or pin the image by its name";
+            return Err(Problem::new(format!("the control plane's task completed, and the service has {image}"), hint));
+        }
+        if is_planned {
+            run.note(at, "the control plane restarts it");
+        } else if self.request.allows(service) {
+            run.note(at, format!("the control plane restarts it, and chose {image}"));
+            self.image.to = SpecImage::new(service.image());
+        } else {
+            let hint = "its next task may do that again: the control plane repeats what has failed";
+            return Err(Problem::new(
+                format!("the control plane deployed {image}, which the new spec does not name"),
+                hint,
+            ));
+        }
+        Ok(true)
+    }
+
+    async fn judge(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, is_open: bool) -> Option<WatchEnd> {
+        let service = match spec_edit::read(&self.image, run, &mut 0).await {
+            Ok(Some(now)) => now.service,
+            Ok(None) => return Some(WatchEnd::Superseded(ServiceRevision::removed())),
+            Err(lost) => return Some(WatchEnd::Lost(lost)),
+        };
+        if self.memory.is_none() {
+            match self.has_arrived(run, watch.turn.at, &service, is_open) {
+                Ok(true) => watch.began = run.now(),
+                Ok(false) => {
+                    let wait = GateWait::Cluster("its turn in the control plane's task".to_owned());
+                    run.show_wait(watch.turn.at, Some(wait), Vec::new());
+                    watch.rest = Some(LOOK);
+                    return None;
+                }
+                Err(problem) => return Some(WatchEnd::Failed(problem)),
+            }
+            self.memory = Some(self.image.begin_watch(run, watch, self.known.take()));
+        } else if service.image() != self.image.to.image {
+            return Some(WatchEnd::Superseded(ServiceRevision::overtaken(format!(
+                "it has {} now",
+                clean(service.image())
+            ))));
+        }
+        self.image.observe(run, watch, self.memory.as_mut()?).await
+    }
+}
+
+#[async_trait]
+impl Observer for ServiceWatch<'_> {
+    async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
+        let task = Arc::clone(&self.task);
+        let mut task = task.lock().await;
+        if let Err(lost) = task.follow(run).await {
+            return Some(WatchEnd::Lost(lost));
+        }
+        let end = match &task.state {
+            TaskState::Failed(at, problem) if *at == watch.turn.at => WatchEnd::Failed(problem.clone()),
+            TaskState::Failed(..) | TaskState::Abandoned => return Some(WatchEnd::Interrupted),
+            _ if self.has_converged => WatchEnd::Converged,
+            state => self.judge(run, watch, *state == TaskState::Open).await?,
+        };
+        self.has_converged = matches!(end, WatchEnd::Converged);
+        if !self.has_converged {
+            task.state = TaskState::Abandoned;
+        }
+        // No step is done before its task: that may still fail.
+        (task.state != TaskState::Open).then_some(end)
+    }
+
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, problem: Problem) -> Problem {
+        match &self.memory {
+            Some(memory) => self.image.explain(run, turn, memory, problem).await,
+            None => problem,
+        }
+    }
+}
+
+/// Watches the steps of a request until its task has ended and all have converged, or until one fails.
+pub(super) async fn watch(
+    run: &mut ChangeRun,
+    request: &Delegation,
+    (api, id): (ControlPlane, String),
+    mut steps: Vec<(usize, Step)>,
+    known: Option<BTreeSet<String>>,
+) -> Result<(), LeaseLost> {
+    let mut instances = BTreeMap::new();
+    for (at, step) in &mut steps {
+        let Some(image) = step.image_mut() else { continue };
+        // The control plane decides what is written, so the watch compares the image itself.
+        image.edits.clear();
+        let now = spec_edit::read(&*image, run, &mut 0).await?;
+        let id = now.as_ref().and_then(|now| now.service.label(INSTANCE)).unwrap_or(&step.name);
+        instances.insert(*at, id.to_owned());
+    }
+    let (current, heard) = (steps.first().map_or(0, |(at, _)| *at), run.now());
+    let task = Task { api, request, id, instances, current, after: None, looked: None, heard, state: TaskState::Open };
+    let task = Arc::new(Mutex::new(task));
+    let mut posted = Vec::new();
+    for (at, step) in &steps {
+        let Some(image) = step.image().cloned() else { continue };
+        let observer = ServiceWatch {
+            task: Arc::clone(&task),
+            request,
+            image,
+            known: known.clone(),
+            memory: None,
+            has_converged: false,
+        };
+        posted.push(Posted { watch: Watch::begin(run, Turn::forward(*at, step)), observer: Box::new(observer) });
+    }
+    converge(run, posted).await
+}

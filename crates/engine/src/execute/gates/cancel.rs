@@ -1,0 +1,42 @@
+//! The gate of a rollback under a task of pgEdge's control plane: that task has to end first.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::change::Concern;
+use pinnace_core::plan::{Direction, GateWait};
+use pinnace_core::swarm::databases::control_plane::OpenTask;
+
+use super::peers::FIRST_PATIENCE;
+use super::{Gate, Ruled, Ruling};
+use crate::databases::ControlPlane;
+use crate::execute::run::{ChangeRun, Turn};
+
+pub(super) struct CancelGate(pub OpenTask);
+
+#[async_trait]
+impl Gate for CancelGate {
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        let OpenTask { database, service, task } = &self.0;
+        let concern = Concern::OpenTask(task.clone());
+        if turn.direction == Direction::Back || run.progress.answered.contains(&concern) {
+            return Ok(Ruling::Pass);
+        }
+        run.keeper.fresh().await?;
+        let cancelled =
+            async { ControlPlane::find(&run.cluster, service.as_ref()).await?.cancel(database, task).await };
+        let (lack, patience) = match cancelled.await {
+            Ok(true) => {
+                run.progress.answered.insert(concern);
+                run.note(turn.at, "the control plane's task has ended");
+                return Ok(Ruling::Pass);
+            }
+            Ok(false) => ("the control plane is cancelling its task".to_owned(), run.options.stuck),
+            Err(why) => (format!("the control plane's task cannot be cancelled: {why}"), FIRST_PATIENCE),
+        };
+        if waited < patience {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        Ok(Ruling::Ask(Some(concern), format!("{lack}. After the rollback, it may give its image to the next db node")))
+    }
+}

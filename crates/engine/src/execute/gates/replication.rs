@@ -1,0 +1,154 @@
+//! The gate of an instance of pgEdge: the db nodes have to replicate as far as they did before, ahead of its restart and after it.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use pinnace_core::change::{Concern, Wait};
+use pinnace_core::plan::{Direction, GateWait, STEADY_REPLICATION, StepState};
+use pinnace_core::rollout::Convergence;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::databases::control_plane::{ManagedDatabase, ReplicationRule};
+use pinnace_core::text::command::Command;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
+
+use super::peers::{fail_later, goes_back};
+use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use crate::databases::ControlPlane;
+use crate::execute::run::{ChangeRun, Turn};
+use crate::execute::watch::Watch;
+
+pub(super) struct ReplicationGate {
+    rule: ReplicationRule,
+    /// The time of the last look, and what it found.
+    seen: Option<(Duration, Seen)>,
+    /// Since when the instance is waited for, and since when nothing lacks.
+    since: Option<Duration>,
+    whole_since: Option<Duration>,
+    is_over: bool,
+}
+
+#[derive(Clone)]
+enum Seen {
+    /// The control plane is still restarting instances for this step's request.
+    Busy,
+    /// With what was down before, and still is.
+    Whole(Option<String>),
+    Lacks(String),
+    /// Why the control plane does not tell.
+    Unknown(String),
+}
+
+impl ReplicationGate {
+    pub(super) fn new(rule: ReplicationRule) -> Self {
+        Self { rule, seen: None, since: None, whole_since: None, is_over: false }
+    }
+
+    async fn read(&self, run: &ChangeRun) -> Result<ManagedDatabase, String> {
+        let api = ControlPlane::find(&run.cluster, self.rule.service.as_ref()).await?;
+        api.managed(&self.rule.database, Effort::Watch, None).await
+    }
+
+    async fn look(&mut self, run: &ChangeRun, turn: Turn<'_>) -> Seen {
+        if let Some((_, seen)) = self.seen.as_ref().filter(|(at, _)| run.now() < *at + AGAIN) {
+            return seen.clone();
+        }
+        let seen = match self.read(run).await {
+            Ok(managed) if turn.step.via().is_some() && managed.activity().is_some() => Seen::Busy,
+            Ok(managed) => managed.lack(&self.rule).map_or_else(|| Seen::Whole(managed.describe_down()), Seen::Lacks),
+            Err(why) => Seen::Unknown(why),
+        };
+        self.seen.insert((run.now(), seen)).1.clone()
+    }
+
+    /// Fails the steps that gave other instances of the same db node a new build: only a primary shows that it cannot replicate.
+    /// Returns whether there were any.
+    async fn fail_db_node(run: &mut ChangeRun, turn: Turn<'_>, problem: &Problem) -> Ruled<bool> {
+        let mut done = run.steps_in(|state| state == StepState::Done);
+        done.retain(|(_, step)| step.member == turn.step.member && step.tries_build());
+        for (at, _) in &done {
+            fail_later(run, *at, problem.clone()).await?;
+        }
+        Ok(!done.is_empty())
+    }
+
+    fn problem(&self, run: &ChangeRun, lack: &str) -> Problem {
+        let status = Command::Status(Some(format!("database/{}", self.rule.database)));
+        let hint = "check that Spock works in the image; " + status + " shows whether the db nodes replicate again";
+        Problem::new(format!("after {}, {lack}", span(run.options.stuck)), hint)
+    }
+}
+
+#[async_trait]
+impl Gate for ReplicationGate {
+    async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
+        let concern = Concern::BrokenCluster(turn.at);
+        let touched = run.steps_in(|state| state != StepState::Untouched);
+        // Before the first restart, the plan has just seen it.
+        let is_due = touched.iter().any(|(at, step)| *at != turn.at && step.awaits_replication());
+        if turn.direction == Direction::Back || !is_due || run.progress.answered.contains(&concern) {
+            return Ok(Ruling::Pass);
+        }
+        let (lack, is_known) = match self.read(run).await.map(|managed| managed.lacking_subscriptions(&self.rule)) {
+            Ok(None) => return Ok(Ruling::Pass),
+            Ok(Some(lack)) => (lack, true),
+            Err(why) => (format!("it is not known whether the db nodes replicate: {why}"), false),
+        };
+        if waited < run.options.stuck {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        if !is_known || goes_back(run, turn) {
+            return Ok(Ruling::Ask(Some(concern), format!("{lack}. Continuing restarts {}", turn.step.name)));
+        }
+        let problem = self.problem(run, &lack);
+        let is_to_blame = Self::fail_db_node(run, turn, &problem).await?;
+        Ok(if is_to_blame { Ruling::Yield } else { Ruling::Fail(problem.causing("not started")) })
+    }
+
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+        if watch.turn.direction == Direction::Back || self.is_over || !matches!(sight.verdict, Convergence::Converged) {
+            self.whole_since = None;
+            return Ok(Ruling::Pass);
+        }
+        let (seen, now) = (self.look(run, watch.turn).await, run.now());
+        let (lack, is_known) = match seen {
+            Seen::Busy => {
+                let wait = GateWait::Cluster("ready; the control plane's task goes on".to_owned());
+                sight.verdict = Convergence::Pending(Wait::Gate(wait));
+                return Ok(Ruling::Hold);
+            }
+            Seen::Whole(_) if self.rule.subscriptions.is_empty() => {
+                self.is_over = true;
+                return Ok(Ruling::Pass);
+            }
+            Seen::Whole(_) if now < *self.whole_since.get_or_insert(now) + STEADY_REPLICATION => {
+                return Ok(Ruling::Wait(GateWait::Cluster(format!(
+                    "watching the replication for {}",
+                    span(STEADY_REPLICATION)
+                ))));
+            }
+            Seen::Whole(down) => {
+                self.is_over = true;
+                watch.note(
+                    run,
+                    down.map_or_else(|| "the db nodes replicate".to_owned(), |down| format!("{down}, as before")),
+                );
+                return Ok(Ruling::Pass);
+            }
+            Seen::Lacks(lack) => (lack, true),
+            Seen::Unknown(why) => (why, false),
+        };
+        self.whole_since = None;
+        if now < *self.since.get_or_insert(now) + run.options.stuck {
+            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+        }
+        self.is_over = true;
+        if !is_known || goes_back(run, watch.turn) {
+            watch.note(run, format!("the db nodes were not seen to replicate: {lack}"));
+            return Ok(Ruling::Pass);
+        }
+        let problem = self.problem(run, &lack);
+        Self::fail_db_node(run, watch.turn, &problem).await?;
+        Ok(Ruling::Fail(problem))
+    }
+}

@@ -1,0 +1,76 @@
+//! What the control plane reports of its instances. A task that is healthy proves only that Patroni lives.
+
+use serde_json::{Value, json};
+
+use super::{host_of, label, of_node, version_of};
+use crate::world::images::Behaviour;
+use crate::world::model::{SECOND, Service, Task, TaskState};
+use crate::world::time::rfc3339;
+use crate::world::{World, list};
+
+impl World {
+    /// Returns the task of a service's present image, once that has run for a moment.
+    pub(super) fn settled_task(&self, service: &Service) -> Option<&Task> {
+        self.tasks_of(&service.id).find(|task| {
+            let runs = task.state == TaskState::Running && task.is_wanted() && task.spec.image == service.spec.image;
+            runs && self.now >= task.since + 3 * SECOND
+        })
+    }
+
+    /// Returns whether the server of a service runs.
+    pub(super) fn serves(&self, service: &Service) -> bool {
+        self.settled_task(service).is_some_and(|task| self.behaviour(task) != Behaviour::NoServer)
+    }
+
+    /// Returns the primary of a db node: Patroni's leader, and without Patroni the first by name.
+    pub(super) fn primary_of(&self, database: &str, db_node: &str) -> Option<&Service> {
+        let mut instances = self.database_services(database);
+        instances.retain(|service| label(service, "node.name") == Some(db_node));
+        let first = *instances.first()?;
+        let Some(leader) = self.leader_beside(first) else { return Some(first) };
+        instances.into_iter().find(|service| Some(service.spec.name.as_str()) == leader)
+    }
+
+    /// Describes an instance as the API does; `None` for a supporting service.
+    pub fn describe_instance(&self, service: &Service, spec: &Value) -> Option<Value> {
+        let (database, db_node, now) =
+            (label(service, "database.id")?, label(service, "node.name")?, rfc3339(self.now));
+        let mut told = json!({ "id": label(service, "instance.id")?, "host_id": host_of(service), "node_name": db_node,
+            "state": "unknown", "created_at": now, "updated_at": now });
+        if self.control_plane.as_ref()?.unreachable.iter().any(|host| host == host_of(service)) {
+            return Some(told);
+        }
+        told["status_updated_at"] = now.into();
+        if self.settled_task(service).is_none() {
+            (told["state"], told["postgres"]) = ("stopped".into(), json!({}));
+            told["error"] = "instance stopped: no postgres container found".into();
+        } else if self.serves(service) {
+            let leads = self.primary_of(database, db_node).is_some_and(|primary| primary.id == service.id);
+            let nodes = list(&spec["nodes"]);
+            let of_spec = nodes.iter().find(|node| node["name"] == db_node).map(|node| of_node(spec, node).1);
+            told["state"] = "available".into();
+            told["postgres"] = json!({ "role": if leads { "primary" } else { "replica" }, "patroni_state": "running",
+                "version": version_of(&service.spec.image).or(of_spec).unwrap_or_default() });
+            if leads {
+                let providers = nodes.iter().filter_map(|node| node["name"].as_str()).filter(|name| *name != db_node);
+                let subscription = |provider: &str| {
+                    let status = if self.provides(database, provider) { "replicating" } else { "down" };
+                    json!({ "provider_node": provider, "name": format!("sub_{provider}_{db_node}"), "status": status })
+                };
+                told["spock"] =
+                    json!({ "read_only": "off", "subscriptions": providers.map(subscription).collect::<Value>() });
+            }
+        } else {
+            told["state"] = if (self.now / (10 * SECOND)).is_multiple_of(2) { "modifying" } else { "degraded" }.into();
+            told["postgres"] = json!({ "role": "replica", "patroni_state": "starting" });
+            told["error"] = "failed to connect to instance: dial error: connect: connection refused".into();
+        }
+        Some(told)
+    }
+
+    /// Returns whether other db nodes get the writes of this one.
+    fn provides(&self, database: &str, db_node: &str) -> bool {
+        let task = self.primary_of(database, db_node).and_then(|primary| self.settled_task(primary));
+        task.is_some_and(|task| !matches!(self.behaviour(task), Behaviour::NoServer | Behaviour::NoReplication))
+    }
+}

@@ -1,0 +1,214 @@
+//! Images that crash, cannot start or cannot replicate, whoever deploys them.
+
+use super::*;
+use crate::support::sample;
+
+const BAD_IMAGES: [&str; 3] = [BAD, NO_SERVER, NO_REPLICATION];
+const WAYS: [&str; 2] = ["direct", "control-plane"];
+
+fn lost_rows(operator: &Operator) -> u64 {
+    operator.wire.swarm.sim.with(|world| world.patroni("shop:n1").losses)
+}
+
+/// Returns the command that `status` advises, if any.
+async fn advice(operator: &Operator) -> Option<Vec<String>> {
+    let status = operator.run(&["status", "shop", "--json"]).await.json();
+    let mut lines = status["services"].as_array().unwrap().iter().filter_map(|row| row["next"]["command"].as_str());
+    Some(lines.next()?.split(' ').skip(1).map(str::to_owned).collect())
+}
+
+/// Follows what `status` advises, until the database is healthy, and its spec names what runs.
+async fn follow_hints(operator: &Operator, context: &str) {
+    let mut followed = Vec::new();
+    for _ in 0..3 {
+        pass(45).await;
+        let Some(words) = advice(operator).await else { break };
+        let words: Vec<&str> = words.iter().map(String::as_str).chain(["--ack"]).collect();
+        followed.push(operator.run(&words).await);
+    }
+    let status = operator.run(&["status", "shop"]).await;
+    assert_eq!((status.code, advice(operator).await), (Some(0), None), "{context}: {status:?} after {followed:#?}");
+    assert_eq!(
+        (pins(operator), runs(operator)),
+        ([""; 3].map(String::from), [OLD; 3].map(String::from)),
+        "{context}: {followed:#?}"
+    );
+    next_update(operator).await;
+    assert_eq!(
+        (state(operator), runs(operator), lost_rows(operator)),
+        ("available", [OLD; 3].map(String::from), 0),
+        "{context}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bad_image_ends_at_the_first_db_node_by_both_ways() {
+    for (tag, way) in BAD_IMAGES.into_iter().flat_map(|tag| WAYS.map(|way| (tag, way))) {
+        let operator = operator("v0.10.0", "");
+        let said = operator.run(&["apply", "shop", "--pin", &image(tag), "--via", way, "--ack"]).await.exit(1);
+        assert_eq!(
+            (runs(&operator), has_had(&operator, INSTANCES[2], tag)),
+            ([OLD; 3].map(String::from), false),
+            "{said:?}"
+        );
+        assert_eq!(has_had(&operator, INSTANCES[0], tag), (tag, way) == (NO_REPLICATION, "control-plane"), "{said:?}");
+        assert!(state(&operator) != "modifying" && (tag != BAD || said.took < Duration::from_secs(60)), "{said:?}");
+        assert_eq!(said.has("`pinnace apply database/shop --via control-plane` corrects that"), way == "control-plane");
+        follow_hints(&operator, &format!("{tag} {way}")).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn so_it_does_after_a_kill_at_any_write() {
+    for (tag, way) in BAD_IMAGES.into_iter().flat_map(|tag| WAYS.map(|way| (tag, way))) {
+        let pin = image(tag);
+        let command = ["apply", "shop", "--pin", &pin, "--via", way, "--ack", "--stuck", "30"];
+        let whole = operator("v0.10.0", "");
+        whole.run(&command).await.exit(1);
+        for (nth, at) in sample::moments(whole.writes().len(), 37) {
+            let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
+            let first = operator_behind("v0.10.0", "", kill);
+            first.run(&command).await;
+            let second = with_manifest(first.wire.swarm.at("node-2"));
+            let mut said = None;
+            if newest_change(&second, "shop").await.is_some() {
+                said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
+            }
+            let context = format!("{tag} {way}, killed {at:?} write {nth}: {said:?}");
+            follow_hints(&second, &context).await;
+            assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_somebody_else_has_broken_is_trouble_and_the_hints_mend_it() {
+    for (tag, trouble) in
+        [(BAD, "crash-loop"), (NO_SERVER, "connection refused"), (NO_REPLICATION, "replication to n2 is down")]
+    {
+        let operator = operator("v0.10.0", "");
+        pinned_by_another(&operator, Some(0), tag);
+        pass(150).await;
+        says(&operator.run(&["status", "shop"]).await.exit(1), trouble);
+        let mut desk = Desk::open(&operator, (120, 40));
+        desk.wait("the trouble", 60, |text| text.contains(trouble)).await;
+        drop(desk);
+        follow_hints(&operator, tag).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_cancels_the_task_that_waits() {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, None, BAD);
+    pass(60).await;
+    let plan = operator.run(&["rollback", INSTANCES[1]]).await.exit(3);
+    says(&plan, "cancel the control plane's task");
+    operator.run(&["rollback", INSTANCES[1], "--ack"]).await.exit(0);
+    pass(120).await;
+    assert_eq!((state(&operator), runs(&operator)), ("failed", [OLD; 3].map(String::from)));
+    says(
+        &operator.run(&["status", "shop"]).await.exit(0),
+        &format!("its next task deploys {BAD}, which was rolled back"),
+    );
+    says(&operator.run(&["apply", "shop", "--unpin", "."]).await, "`--via control-plane` changes the spec too");
+    follow_hints(&operator, "").await;
+    assert!(!has_had(&operator, INSTANCES[0], BAD) && !has_had(&operator, INSTANCES[2], BAD));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_instance_with_an_error_is_never_ok() {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, Some(1), NO_SERVER);
+    let mut states = std::collections::BTreeSet::new();
+    for _ in 0..24 {
+        pass(5).await;
+        let row = operator.run(&["status", INSTANCES[2], "--json"]).await.json()["services"][0].clone();
+        if row["database"]["text"].as_str().is_some_and(|text| text.contains("connection refused")) {
+            states.insert(row["state"].as_str().unwrap().to_owned());
+        }
+    }
+    assert!(states.contains("starting") && states.contains("degraded") && !states.contains("ok"), "{states:?}");
+}
+
+/// Returns the operator of a database whose task has failed at an instance, which is rolled back.
+async fn after_a_failed_task(db_node: usize) -> Operator {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, Some(db_node), BAD);
+    task_ends(&operator).await;
+    operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    operator
+}
+
+fn tasks_of(operator: &Operator) -> Vec<String> {
+    let is_instance = |name: &str| INSTANCES.contains(&name);
+    operator.wire.swarm.sim.with(|world| {
+        world.tasks().filter(|task| is_instance(&task.spec.name)).map(|task| task.id.to_string()).collect()
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_correction_restarts_nothing() {
+    for db_node in [0, 1] {
+        let operator = after_a_failed_task(db_node).await;
+        let before = tasks_of(&operator);
+        let said = operator.run(&["apply", "shop", "--via", "control-plane"]).await.exit(0);
+        assert_eq!((tasks_of(&operator), pins(&operator)), (before, [""; 3].map(String::from)), "{said:?}");
+        assert_eq!(state(&operator), "available");
+        assert!(said.has("Change the control plane's spec of shop") && !said.has("undoes it"), "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_correction_never_keeps_an_image_that_fails() {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, None, BAD);
+    task_ends(&operator).await;
+    apply(&operator, &[]).await.exit(0);
+    assert_eq!((pins(&operator), runs(&operator)), ([""; 3].map(String::from), [OLD; 3].map(String::from)));
+
+    pinned_by_another(&operator, Some(1), BAD);
+    task_ends(&operator).await;
+    says(&apply(&operator, &[]).await.exit(1), "so the spec must not get that image");
+}
+
+#[tokio::test(start_paused = true)]
+async fn where_the_bad_image_may_come_back_the_plan_says_so_and_watches() {
+    let operator = after_a_failed_task(0).await;
+    operator.wire.swarm.sim.with(|world| world.appoint_primary(INSTANCES[1]));
+    says(&operator.run(&["apply", "shop", "--via", "control-plane"]).await.exit(3), "may deploy that image once more");
+    let said = apply(&operator, &[]).await.exit(1);
+    says(&said, "which the new spec does not name");
+    assert_eq!((runs(&operator), said.took < Duration::from_secs(90)), ([OLD; 3].map(String::from), true), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_good_pin_over_a_bad_one_gives_the_later_db_nodes_neither_too_early() {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, None, BAD);
+    pass(60).await;
+    operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
+    assert_eq!((pins(&operator), has_had(&operator, INSTANCES[2], BAD)), ([OWN, "", ""].map(String::from), false));
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_was_down_before_is_a_warning_and_blocks_no_rollback() {
+    let operator = operator("v0.10.0", "");
+    pinned_by_another(&operator, Some(1), NO_REPLICATION);
+    task_ends(&operator).await;
+    let pin = format!("--pin=n1={}", image(OWN));
+    says(&operator.run(&["apply", "shop", &pin]).await.exit(3), "replication from n2 to n1 is down already");
+    let spread = ["apply", "shop", "--pin", &image(NO_REPLICATION), "--ack=spock-replication"];
+    says(
+        &operator.run(&spread).await.exit(3),
+        "postgres-n2-a has 17.9-spock5.0.6-no-replication-1, and does not work with it",
+    );
+    let said = operator.run(&["apply", "shop", &pin, "--ack=spock-replication"]).await.exit(0);
+    assert!(
+        said.has("replication from n2 to n1 is down, as before") && !said.has("the db nodes replicate"),
+        "{said:?}"
+    );
+    operator.run(&["rollback", "shop"]).await.exit(0);
+    assert_eq!(runs(&operator), [OLD, OLD, NO_REPLICATION]);
+}

@@ -1,0 +1,113 @@
+//! The five ways in which pgEdge's image pins are used, by commands and in the console.
+
+use super::*;
+
+const MISSING: &str = "17.9-spock5.0.6-missing-1";
+
+/// What an operator does with the pins of the database (`.`) or of a db node.
+#[derive(Clone, Copy, Debug)]
+enum Edit {
+    Nothing,
+    Pin(&'static str, &'static str),
+    Clear(&'static str),
+}
+
+async fn by_command(operator: &Operator, edit: Edit) -> bool {
+    let option = match edit {
+        Edit::Nothing => None,
+        Edit::Pin(level, tag) => Some(format!("--pin={level}={}", image(tag))),
+        Edit::Clear(level) => Some(format!("--unpin={level}")),
+    };
+    apply(operator, &Vec::from_iter(option.as_deref())).await.code == Some(0)
+}
+
+async fn by_keys(operator: &Operator, edit: Edit) -> bool {
+    let mut desk = Desk::open(operator, (80, 24));
+    desk.wait("the database", 30, |text| text.contains("shop")).await;
+    desk.press("/");
+    desk.type_in("shop");
+    desk.press("enter");
+    desk.wait("its control plane", 30, |text| text.contains("control plane")).await;
+    desk.press("p");
+    desk.wait("the table", 30, |text| text.contains("Pins of shop") && text.contains("RUNS")).await;
+    let (Edit::Pin(level, _) | Edit::Clear(level)) = edit else { return desk.text().contains("none. A pin is") };
+    desk.press(if level == "." { "g g" } else { "G" });
+    if let Edit::Pin(_, tag) = edit {
+        desk.press("enter");
+        desk.type_in(&image(tag));
+        desk.wait("the image", 30, |text| !text.contains('…') && text.contains(tag)).await;
+        desk.press("enter");
+    } else {
+        assert!(!desk.text().contains("none. A pin is"), "{}", desk.text());
+        desk.press("x");
+    }
+    if matches!(edit, Edit::Pin(_, MISSING)) {
+        desk.wait("the error", 30, |text| text.contains('✖')).await;
+        return false;
+    }
+    desk.wait("the edit", 30, |text| text.contains("1 edit, not applied")).await;
+    desk.press("P");
+    desk.wait("the direct plan", 30, |text| text.contains("preview") && text.contains("a apply")).await;
+    let restarts = desk.text().contains("next task");
+    assert_eq!(desk.text().lines().last().unwrap().contains(" V "), restarts, "{}", desk.text());
+    desk.press("V");
+    desk.wait("the other plan", 30, |text| text.contains("control plane's spec") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 400, |text| text.contains("Done.")).await;
+    true
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_five_workflows() {
+    for uses_keys in [false, true] {
+        let operator = operator("v0.10.0", "");
+        let expect = async |edit, is_taken, in_spec: [&str; 3], running: [&str; 3]| {
+            let was_taken = if uses_keys { by_keys(&operator, edit).await } else { by_command(&operator, edit).await };
+            next_update(&operator).await;
+            let expected = (is_taken, in_spec.map(String::from), running.map(String::from));
+            assert_eq!((was_taken, pins(&operator), runs(&operator)), expected, "{edit:?}, by keys: {uses_keys}");
+        };
+        expect(Edit::Nothing, true, [""; 3], [OLD; 3]).await;
+        expect(Edit::Pin(".", MISSING), false, [""; 3], [OLD; 3]).await;
+
+        expect(Edit::Pin(".", OWN), true, [OWN, "", ""], [OWN; 3]).await;
+        expect(Edit::Pin("n2", OTHER), true, [OWN, "", OTHER], [OWN, OWN, OTHER]).await;
+        expect(Edit::Clear("n2"), true, [OWN, "", ""], [OWN; 3]).await;
+
+        expect(Edit::Pin(".", OLD), true, [OLD, "", ""], [OLD; 3]).await;
+        expect(Edit::Clear("."), true, [""; 3], [OLD; 3]).await;
+
+        pinned_by_another(&operator, None, CUSTOM);
+        task_ends(&operator).await;
+        pass(120).await;
+        says(&operator.run(&["pins", "shop"]).await, "the control plane's spec, for all");
+        expect(Edit::Clear("."), true, [""; 3], [OLD; 3]).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_way_to_clear_a_custom_pin_returns_to_the_manifest() {
+    for (options, is_lasting) in [
+        (&["--unpin", ".", "--via", "control-plane"][..], true),
+        (&["--pin", "manifest", "--via", "control-plane"], true),
+        (&["--pins", "FILE", "--via", "control-plane"], true),
+        (&["--unpin", "."], false),
+    ] {
+        let pinned = format!("postgres_version = '17.9', orchestrator_opts.swarm.image = '{}'", image(CUSTOM));
+        let text = scenario("v0.10.0", "")
+            .replace(&format!("image = '{}'", image(OLD)), &format!("image = '{}'", image(CUSTOM)));
+        let operator = with_manifest(Swarm::of(&format!("{text}spec.shop = {{ {pinned} }}\n")).at("node-1"));
+        let (mut cleared, file) = (spec(&operator), operator.home().join("spec.json"));
+        cleared.as_object_mut().unwrap().remove("orchestrator_opts");
+        std::fs::write(&file, cleared.to_string()).unwrap();
+        let options = options.iter().map(|word| if *word == "FILE" { file.to_str().unwrap() } else { word });
+        let said =
+            operator.run(&["apply", "shop", "--ack"].into_iter().chain(options).collect::<Vec<_>>()).await.exit(0);
+        assert_eq!(
+            (runs(&operator), pins(&operator)[0].is_empty()),
+            ([OLD; 3].map(String::from), is_lasting),
+            "{said:?}"
+        );
+        assert_eq!(said.has("`--via control-plane` makes it last"), !is_lasting, "{said:?}");
+    }
+}
