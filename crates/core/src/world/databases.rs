@@ -97,7 +97,7 @@ impl World {
     }
 
     /// Returns the query for the control plane of a group; `None` if none is known.
-    pub fn control_plane_query(&self, group: &GroupKey, effort: Effort, facts: &Facts) -> Option<DatabaseQuery> {
+    pub(crate) fn control_plane_query(&self, group: &GroupKey, effort: Effort, facts: &Facts) -> Option<DatabaseQuery> {
         self.member_ids(group).first().filter(|_| group.kind == GroupKind::Database)?;
         self.databases.members.get(group)?;
         let mut found = self.databases.control_planes.iter().filter_map(|id| self.services.get(id));

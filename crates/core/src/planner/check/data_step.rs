@@ -12,7 +12,7 @@ use crate::reference::product::release_lines::ReleaseLines;
 use crate::reference::product::{DataStep, Product, Upgrade, VERSION_LABEL, earlier_majors_in};
 use crate::reference::tag::{Version, leading};
 use crate::reference::{ImageRef, same};
-use crate::swarm::{HealthState, Service, has_started, is_postgres};
+use crate::swarm::{GroupKey, HealthState, Service, has_started, is_postgres};
 
 /// Returns the product that a service runs with an image, if its labels or the image's name say it.
 pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'static Product> {
@@ -262,6 +262,10 @@ fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
         return None;
     }
     let (name, new) = (product.name, step.series(&new));
+    let reported = case.world.managed(&GroupKey::of(service)).and_then(|managed| managed.instance(service));
+    if reported.is_some_and(|instance| instance.version.starts_with(&format!("{new}."))) {
+        return None;
+    }
     let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
     let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))

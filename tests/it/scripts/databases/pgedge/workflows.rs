@@ -3,6 +3,8 @@
 use super::*;
 
 const MISSING: &str = "17.9-spock5.0.6-missing-1";
+const DATA: &str =
+    "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'bind', Source = '/data/n', Target = '/opt/pgedge/data' }]\n";
 
 /// What an operator does with the pins of the database (`.`) or of a db node.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +97,8 @@ async fn every_way_to_clear_a_custom_pin_returns_to_the_manifest() {
     ] {
         let pinned = format!("postgres_version = '17.9', orchestrator_opts.swarm.image = '{}'", image(CUSTOM));
         let text = scenario("v0.10.0", "")
-            .replace(&format!("image = '{}'", image(OLD)), &format!("image = '{}'", image(CUSTOM)));
+            .replace(&format!("image = '{}'", image(OLD)), &format!("image = '{}'", image(CUSTOM)))
+            .replace(PGEDGE_PATRONI, &format!("{PGEDGE_PATRONI}{DATA}"));
         let operator = with_manifest(Swarm::of(&format!("{text}spec.shop = {{ {pinned} }}\n")).at("node-1"));
         let (mut cleared, file) = (spec(&operator), operator.home().join("spec.json"));
         cleared.as_object_mut().unwrap().remove("orchestrator_opts");
@@ -108,6 +111,7 @@ async fn every_way_to_clear_a_custom_pin_returns_to_the_manifest() {
             ([OLD; 3].map(String::from), is_lasting),
             "{said:?}"
         );
+        assert!(!said.has("major-jump"), "{said:?}");
         assert_eq!(said.has("`--via control-plane` makes it last"), !is_lasting, "{said:?}");
     }
 }
