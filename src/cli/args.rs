@@ -831,7 +831,7 @@ pub struct LogsArgs {
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct ScaleArgs {
-    /// Service and its number of replicas, or +N or -N for more or fewer; 0 stops it, and `start` starts it with the number it had
+    /// Service and its number of replicas, or +N or -N for more or fewer; 0 stops it, and `start` starts it with the number it had; both also take a stack
     #[arg(required = true, value_name = "SERVICE=N")]
     pub replicas: Vec<String>,
     /// Print the plan, and do not apply it

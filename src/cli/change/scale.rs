@@ -31,16 +31,18 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
         let hint = "write a number such as `web_api=3`, or a difference such as `web_api=+1`; 0 stops a service";
         let parts = arg.rsplit_once('=').filter(|(_, count)| ReplicaTarget::read(count, u64::MAX).is_ok());
         let (name, count) = parts.ok_or_else(|| usage(format!("`{arg}` is not SERVICE=N"), hint))?;
-        let (group, service) = service(world, name)?;
-        let target = match service.mode {
-            ServiceMode::Replicated(now) => {
-                ReplicaTarget::read(count, now).map_err(|why| usage(format!("{}: {why}", service.name), hint))?
+        let (group, services) = services(world, name, count)?;
+        for service in services {
+            let target = match service.mode {
+                ServiceMode::Replicated(now) => {
+                    ReplicaTarget::read(count, now).map_err(|why| usage(format!("{}: {why}", service.name), hint))?
+                }
+                // The plan says why it cannot be scaled to any number.
+                _ => ReplicaTarget::Start,
+            };
+            if replicas.insert(service.name.clone(), target).is_some() {
+                return Err(usage(format!("`{}` is named twice", service.name), "name each service once"));
             }
-            // The plan says why it cannot be scaled to any number.
-            _ => ReplicaTarget::Start,
-        };
-        if replicas.insert(service.name.clone(), target).is_some() {
-            return Err(usage(format!("`{}` is named twice", service.name), "name each service once"));
         }
         if !groups.contains(&group) {
             groups.push(group);
@@ -52,6 +54,17 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
         let names = groups.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         Err(usage(format!("the services belong to several groups: {names}"), "scale those of each group separately"))
     }
+}
+
+/// Resolves a name. Several services can be stopped and started by one name, but share no other number.
+fn services<'a>(world: &'a World, name: &str, count: &str) -> Result<(GroupKey, Vec<&'a Service>), Failure> {
+    let (group, scope) = selector::target(world, name)?;
+    let has_replicas = |service: &&Service| scope.holds(service) && matches!(service.mode, ServiceMode::Replicated(_));
+    let all: Vec<&Service> = world.members(&group).filter(has_replicas).collect();
+    if matches!(count, "0" | "start") && !all.is_empty() {
+        return Ok((group, all));
+    }
+    service(world, name).map(|(group, service)| (group, vec![service]))
 }
 
 /// Resolves the name of a service, or of a member with a single service.

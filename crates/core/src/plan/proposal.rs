@@ -141,6 +141,8 @@ pub enum VariableGap {
     Unread(String),
     /// Its value in this file uses another variable, which is not set.
     Incomplete(String),
+    /// The same for a `$word`, which may not be meant as a variable.
+    Cut(String),
 }
 
 /// Why Docker got no digest for an image.

@@ -33,7 +33,8 @@ impl Plan {
         steps.retain(|step| !step.only_edits_database_spec());
         let names =
             |steps: &[&Step]| join_names(&steps.iter().map(|step| step.named(naming)).collect::<Vec<_>>(), NAMED);
-        let waves: Vec<&[&Step]> = steps.chunk_by(|step, next| step.wave.is_some() && step.wave == next.wave).collect();
+        let waves: Vec<&[&Step]> =
+            steps.chunk_by(|step, next| step.goes_together() && step.company() == next.company()).collect();
         if waves.len() < 2 {
             return (steps.len() > 1 && detail == Detail::Full).then(|| "the services update in parallel".to_owned());
         }

@@ -7,7 +7,7 @@
 use crate::image::refusal;
 use crate::image::registry::{Fact, LookupError, ResolvedImage};
 use crate::reference::{ImageRef, Platform};
-use crate::text::command::Flag;
+use crate::text::command::{Command, Flag};
 use crate::text::{Hint, Problem};
 
 /// The look-ups of an image that a diagnosis is based on.
@@ -29,17 +29,22 @@ pub struct AssignedNode {
 }
 
 /// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
-fn send_credentials() -> Hint {
-    "plan again with " + Flag::SendCredentials + ", so that yours replace the service's"
+fn send_credentials(scaled: Option<&str>) -> Hint {
+    match scaled {
+        Some(name) => Command::Set(name.to_owned(), vec![Flag::SendCredentials]) + " gives it yours; then try again",
+        None => "plan again with " + Flag::SendCredentials + ", so that yours replace the service's",
+    }
 }
 
-/// Returns the likely cause and its remediation; `None` if nothing is known about the image.
-pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<Problem> {
+/// Returns the likely cause and its remediation; `None` if nothing is known about the image. `scaled` names a service that is only
+/// scaled, which sends no login.
+pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode, scaled: Option<&str>) -> Option<Problem> {
     let host = &image.host;
     let known = match (&asked.ours, asked.ours.failed()) {
         (_, Some(why)) => {
             let refusal = refusal(image, why);
-            let hint = if why.concerns_login() { refusal.hint + "; then " + send_credentials() } else { refusal.hint };
+            let hint =
+                if why.concerns_login() { refusal.hint + "; then " + send_credentials(scaled) } else { refusal.hint };
             return Some(Problem::new(refusal.cause, hint));
         }
         (Fact::Known { value, .. }, _) => value,
@@ -57,11 +62,11 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
     match asked.bare.failed() {
         Some(why) if why.concerns_login() => Some(Problem::new(
             format!("{host} has it, but requires credentials: the service has none that work"),
-            send_credentials(),
+            send_credentials(scaled),
         )),
         Some(LookupError::NotFound) => Some(Problem::new(
             format!("{host} has it with the credentials used here, but not without credentials"),
-            send_credentials(),
+            send_credentials(scaled),
         )),
         Some(why) => Some(Problem::new(
             format!("{host} has it, but the engine here cannot get it: {}", why.text()),
@@ -111,10 +116,10 @@ mod tests {
             (amd(), failed(lost()), "the engine here cannot get it: connection refused"),
             (amd(), amd(), "but the node could not get it"),
         ] {
-            let Problem { why, hint } = cause(&image, &ImageLookups { ours, bare }, &node).unwrap();
+            let Problem { why, hint } = cause(&image, &ImageLookups { ours, bare }, &node, None).unwrap();
             assert!(why.contains(wanted) && !hint.is_empty(), "{why}");
         }
         let nothing = ImageLookups { ours: Fact::Unknown, bare: Fact::Unknown };
-        assert_eq!(cause(&image, &nothing, &node), None);
+        assert_eq!(cause(&image, &nothing, &node, None), None);
     }
 }

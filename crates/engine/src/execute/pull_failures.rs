@@ -21,7 +21,13 @@ pub(crate) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<Resolve
 }
 
 /// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
-pub(crate) async fn explain_pull(cluster: &Cluster, image: &str, host: &AssignedNode, problem: Problem) -> Problem {
+pub(crate) async fn explain_pull(
+    cluster: &Cluster,
+    image: &str,
+    host: &AssignedNode,
+    scaled: Option<&str>,
+    problem: Problem,
+) -> Problem {
     let Ok(image) = ImageRef::parse(image) else { return problem };
     let ours = look_up(cluster, &image).await;
     let bare = match &ours {
@@ -30,5 +36,7 @@ pub(crate) async fn explain_pull(cluster: &Cluster, image: &str, host: &Assigned
         }
         _ => Fact::Unknown,
     };
-    cause(&image, &ImageLookups { ours, bare }, host).map(|cause| cause.causing(&problem.why)).unwrap_or(problem)
+    cause(&image, &ImageLookups { ours, bare }, host, scaled)
+        .map(|cause| cause.causing(&problem.why))
+        .unwrap_or(problem)
 }

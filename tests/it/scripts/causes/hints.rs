@@ -57,3 +57,14 @@ async fn the_hint_for_a_login_needs_no_acknowledgement() {
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_docs").await;
     assert_eq!(next_command(&found), ["redeploy", "shop_docs", "--newest", "--send-credentials"], "{found:#}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_scaling_that_lacks_a_login_names_a_command_that_sends_one() {
+    let mut incident = Incident::of(SHOP);
+    incident.scale("shop_docs", 0);
+    pass(60).await;
+    Cause::NoLogin.inject(&mut incident, "shop_docs").await;
+    pass(60).await;
+    let said = incident.swarm.at("node-1").run(&["scale", "shop_docs=1", "--ack"]).await.exit(1);
+    assert!(said.err.contains("`pinnace set shop_docs --send-credentials"), "{said:#?}");
+}

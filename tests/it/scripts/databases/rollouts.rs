@@ -429,7 +429,9 @@ async fn the_engines_monitor_period_is_not_held_against_a_member() {
     pin(&swarm.at("node-1"), "apply", "2", &options).await.exit(0);
     assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
 
-    says(&pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1), "it does not stream");
+    let said = pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1);
+    says(&said, "it does not stream");
+    assert!(said.has("works again after its rollback") && !said.has("has caught up"), "{said:?}");
     assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
 }
 

@@ -36,12 +36,21 @@ async fn an_empty_variable_stops_a_deploy_only_if_it_empties_a_live_value() {
         ("SHOP_PASSWORD=", &["PW=${SHOP_PASSWORD:-}"], 7, ""),
         ("", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY is not set"),
         ("SHOP_KEY=", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY is empty"),
-        ("SHOP_KEY=ab$cdefgh", &["PW=one", "KEY=$SHOP_KEY"], 7, "SHOP_KEY uses a variable"),
     ] {
         std::fs::write(&env_file, variables).unwrap();
         let options = [&with_file[..], &["--dry-run", "--exit-code"]].concat();
         let said = deploy(&operator, &json!({ "api": server("1", values) }), &options).await.exit(exit);
         assert!(said.has(told) && said.has("would be missing") != told.is_empty() && !said.has("cdefgh"), "{said:?}");
+    }
+
+    for (variables, exit, told) in
+        [("SHOP_KEY=ab$cdefgh", 3, "SHOP_KEY is cut short"), ("SHOP_KEY=ab${cdefgh}", 7, "SHOP_KEY is incomplete")]
+    {
+        std::fs::write(&env_file, variables).unwrap();
+        let options = [&with_file[..], if exit == 7 { &["--dry-run", "--exit-code"] } else { &[] }].concat();
+        let file = json!({ "api": server("1", &["PW=one", "KEY=$SHOP_KEY"]) });
+        let said = deploy(&operator, &file, &options).await.exit(exit);
+        assert!(said.has(told) && !said.has("no value") && !said.has("cdefgh"), "{said:?}");
     }
 
     std::fs::write(&env_file, "SHOP_TAG=2").unwrap();

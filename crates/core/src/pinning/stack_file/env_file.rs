@@ -7,12 +7,28 @@ const LONGEST: usize = 128 << 10;
 /// The most defaults within each other.
 const DEEPEST: usize = 16;
 
-/// Adds the variables of a file to those of earlier files. `shell` has the environment, which wins. Returns the variables in whose
-/// values another one was not set, or empty in the environment: that may have been a part of a password.
+/// A variable in whose value another one was not set, or empty in the environment.
+#[derive(Debug, PartialEq, Eq)]
+pub struct IncompleteValue {
+    pub name: String,
+    /// Set if that was a `$word` without braces, which may well be a part of a password.
+    pub is_cut: bool,
+}
+
+/// How a value uses another variable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Use {
+    Bare,
+    Braced,
+    /// With a rule for the case that it is not set.
+    Ruled,
+}
+
+/// Adds the variables of a file to those of earlier files, and returns the incomplete ones. `shell` has the environment, which wins.
 ///
 /// # Errors
 /// What is wrong, with its line and without a value.
-pub fn read_env_file(text: &str, shell: &Variables, variables: &mut Variables) -> Result<Vec<String>, String> {
+pub fn read_env_file(text: &str, shell: &Variables, variables: &mut Variables) -> Result<Vec<IncompleteValue>, String> {
     let mut incomplete = Vec::new();
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let mut rest = text.trim_start_matches('\u{feff}').trim_start();
@@ -34,7 +50,7 @@ fn entry<'a>(
     text: &'a str,
     shell: &Variables,
     variables: &mut Variables,
-    incomplete: &mut Vec<String>,
+    incomplete: &mut Vec<IncompleteValue>,
 ) -> Result<&'a str, String> {
     let blanks = [' ', '\t'];
     if text.starts_with('#') {
@@ -49,10 +65,12 @@ fn entry<'a>(
     // A name alone keeps the value of the environment.
     let Some(rest) = rest.strip_prefix(['=', ':']) else { return Ok(rest) };
     let rest = rest.trim_start_matches(blanks);
-    let mut look_up = |used: &str, has_rule: bool| {
+    let mut look_up = |used: &str, how: Use| {
         let value = shell.get(used).or_else(|| variables.get(used)).cloned();
         let is_missing = value.is_none() || shell.get(used).is_some_and(String::is_empty);
-        incomplete.extend((is_missing && !has_rule && !shell.contains_key(name)).then(|| name.to_owned()));
+        if is_missing && how != Use::Ruled && !shell.contains_key(name) {
+            incomplete.push(IncompleteValue { name: name.to_owned(), is_cut: how == Use::Bare && value.is_none() });
+        }
         value
     };
     let (value, rest) = match rest.chars().next() {
@@ -97,7 +115,7 @@ fn unquoted(text: &str, quote: char) -> Result<(String, &str), String> {
 
 fn expanded(
     mut text: &str,
-    look_up: &mut dyn FnMut(&str, bool) -> Option<String>,
+    look_up: &mut dyn FnMut(&str, Use) -> Option<String>,
     depth: usize,
 ) -> Result<String, String> {
     let mut value = String::new();
@@ -119,7 +137,12 @@ fn expanded(
             }
         };
         let (name, rule) = inner.split_at(name_end(inner));
-        let set = look_up(name, !rule.is_empty()).filter(|value| !value.is_empty() || !rule.starts_with(':'));
+        let how = match (after.starts_with('{'), rule) {
+            (false, _) => Use::Bare,
+            (true, "") => Use::Braced,
+            (true, _) => Use::Ruled,
+        };
+        let set = look_up(name, how).filter(|value| !value.is_empty() || !rule.starts_with(':'));
         let mut rule = rule.strip_prefix(':').unwrap_or(rule).chars();
         value += &match (rule.next(), set) {
             (Some('-'), None) | (Some('+'), Some(_)) => expanded(rule.as_str(), look_up, depth + 1)?,
@@ -166,6 +189,20 @@ mod tests {
             ("B=\nA=${B:-${C-x}}${B-y}${B+z}${C:+w}", "xz"),
         ] {
             assert_eq!(read(text).as_deref(), Ok(value), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_bare_word_cuts_a_value_short() {
+        for (text, expected) in [
+            ("A=pa$word", Some(true)),
+            ("A=x${B}", Some(false)),
+            ("A=x${B:-}", None),
+            ("A='pa$word'", None),
+            ("B=1\nA=$B", None),
+        ] {
+            let found = read_env_file(text, &Variables::new(), &mut Variables::new()).unwrap();
+            assert_eq!(found.first().map(|value| value.is_cut), expected, "{text}");
         }
     }
 

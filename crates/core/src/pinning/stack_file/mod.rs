@@ -8,6 +8,6 @@ mod write;
 pub(crate) mod yaml;
 
 pub use dropped::{DroppedParts, UnsetUse};
-pub use env_file::read_env_file;
+pub use env_file::{IncompleteValue, read_env_file};
 pub use variables::Variables;
 pub use write::write;

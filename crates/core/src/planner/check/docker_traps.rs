@@ -18,12 +18,14 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         {
             let (what, hint) = describe(variable, gap);
             let message = clean(&match &parts[..] {
+                _ if matches!(gap, VariableGap::Cut(_) | VariableGap::Incomplete(_)) => format!("{variable} {what}"),
                 [part] if **part == format!("environment {variable}") => {
                     format!("{variable} {what}, so its tasks get no value for it")
                 }
                 _ => format!("{variable} {what}, and would be missing from its {}", join_names(&parts, NAMED)),
             });
-            let severity = if is_live { Severity::Warning } else { Severity::Info };
+            let severity =
+                if is_live || matches!(gap, VariableGap::Cut(_)) { Severity::Warning } else { Severity::Info };
             checked.findings.push(about(&proposed.after, severity, Code::UnsetVariable, message).hint(clean(&hint)));
         }
     }
@@ -38,8 +40,12 @@ fn describe(variable: &str, gap: &VariableGap) -> (&'static str, String) {
         VariableGap::Unread(file) => {
             ("is not set", format!("{file} has it, but Docker does not read that: add `--env-file {}`", quoted(file)))
         }
+        VariableGap::Cut(file) => (
+            "is cut short at a `$`: what follows is read as a variable, which is not set",
+            format!("put its value in single quotes in {file}, which keep a `$` as it is"),
+        ),
         VariableGap::Incomplete(file) => (
-            "uses a variable that is not set or empty",
+            "is incomplete: it uses a variable that is not set or empty",
             format!("correct it in {file}; single quotes keep a `$` as it is"),
         ),
     }

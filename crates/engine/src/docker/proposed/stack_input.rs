@@ -5,7 +5,7 @@ use std::io::{self, Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use pinnace_core::pinning::stack_file::{DroppedParts, UnsetUse, Variables, read_env_file};
+use pinnace_core::pinning::stack_file::{DroppedParts, IncompleteValue, UnsetUse, Variables, read_env_file};
 use pinnace_core::plan::{EmptiedValue, VariableGap};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::{FileKind, decode};
@@ -39,10 +39,14 @@ impl StackInput {
         let mut from_files = Variables::new();
         for file in env_files {
             let before = from_files.clone();
-            let incomplete =
+            let mut incomplete =
                 read_variables(file, shell, &mut from_files).map_err(|why| format!("{}: {why}", name_of(file)))?;
             input.gaps.retain(|name, _| before.get(name) == from_files.get(name));
-            input.gaps.extend(incomplete.into_iter().map(|name| (name, VariableGap::Incomplete(name_of(file)))));
+            incomplete.sort_by_key(|value| value.is_cut);
+            for value in incomplete {
+                let gap = if value.is_cut { VariableGap::Cut } else { VariableGap::Incomplete };
+                input.gaps.insert(value.name, gap(name_of(file)));
+            }
         }
         from_files.retain(|name, _| !shell.contains_key(name));
         let mut known = from_files.clone();
@@ -132,7 +136,7 @@ impl StackInput {
     }
 }
 
-fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> Result<Vec<String>, String> {
+fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> Result<Vec<IncompleteValue>, String> {
     read_env_file(&read_text(file, FileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
 }
 

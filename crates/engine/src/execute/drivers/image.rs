@@ -219,7 +219,7 @@ impl SpecEditor for ImageStep {
     }
 
     async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ImageMemory, problem: Problem) -> Problem {
-        memory.service.explain(&run.cluster, self.toward(turn.direction), problem).await
+        memory.service.explain(&run.cluster, self.toward(turn.direction), None, problem).await
     }
 }
 

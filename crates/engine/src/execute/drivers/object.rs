@@ -144,6 +144,6 @@ impl Observer for UneditedService {
     }
 
     async fn explain(&self, run: &ChangeRun, _: Turn<'_>, problem: Problem) -> Problem {
-        self.memory.explain(&run.cluster, self.service.image(), problem).await
+        self.memory.explain(&run.cluster, self.service.image(), None, problem).await
     }
 }

@@ -129,8 +129,8 @@ impl SpecEditor for ScaleStep {
         Some(end)
     }
 
-    async fn explain(&self, run: &ChangeRun, _: Turn<'_>, memory: &ScaleMemory, problem: Problem) -> Problem {
-        memory.service.explain(&run.cluster, &self.image.image, problem).await
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ScaleMemory, problem: Problem) -> Problem {
+        memory.service.explain(&run.cluster, &self.image.image, Some(&turn.step.name), problem).await
     }
 }
 

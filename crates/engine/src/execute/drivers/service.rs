@@ -293,9 +293,15 @@ impl ServiceMemory {
         Problem::new(parts.join("; "), first.hint)
     }
 
-    pub(crate) async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
+    pub(crate) async fn explain(
+        &self,
+        cluster: &Cluster,
+        image: &str,
+        scaled: Option<&str>,
+        problem: Problem,
+    ) -> Problem {
         match &self.without_image {
-            Some(host) => explain_pull(cluster, image, host, problem).await,
+            Some(host) => explain_pull(cluster, image, host, scaled, problem).await,
             None => problem,
         }
     }

@@ -187,7 +187,7 @@ impl NodePull {
                     return Some(problem);
                 }
                 let node = AssignedNode { name: host, platform: Some(self.node.platform.clone()) };
-                return Some(explain_pull(&run.cluster, &self.image, &node, problem).await);
+                return Some(explain_pull(&run.cluster, &self.image, &node, None, problem).await);
             }
             Some(Task { state: Ready | Starting | Running | Complete | Failed, .. }) => self.state = PullState::Pulled,
             // Its node was drained or down for a moment, and the task is not replaced.

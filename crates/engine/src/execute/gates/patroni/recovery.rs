@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::Concern;
-use pinnace_core::plan::GateWait;
+use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
@@ -106,6 +106,9 @@ impl PatroniGate {
                     MemberCheck::Waits(lack) => self.recovery.lack = lack,
                     MemberCheck::Passed(proof) => {
                         watch.settle = Duration::ZERO;
+                        // A terminal shows the failure only after this.
+                        let is_back = watch.turn.direction == Direction::Back;
+                        let proof = if is_back { "works again after its rollback" } else { proof };
                         watch.note(run, format!("{proof} (asked by {})", source.label()));
                         return Ok(Some(Ruling::Pass));
                     }
