@@ -58,6 +58,10 @@ pub(crate) enum Answer {
     Learned(FactUpdate),
 }
 
+fn named<'a>(world: &'a World, services: &[ServiceId]) -> Vec<&'a pinnace_core::swarm::Service> {
+    services.iter().filter_map(|id| world.services.get(id)).collect()
+}
+
 impl Cluster {
     /// Makes a draft, and resolves the planner's queries until none is left.
     ///
@@ -83,47 +87,63 @@ impl Cluster {
         Ok(draft)
     }
 
-    /// Reads what the diagnoses of these services need, and then of others that fail. What cannot be read stays unknown.
-    pub async fn learn_causes(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
+    /// Answers the queries that `wants` returns, round after round, until it returns none.
+    pub async fn learn_rounds(
+        &self,
+        world: &mut World,
+        facts: &mut Facts,
+        wants: impl Fn(&World, &Facts) -> BTreeSet<FactQuery>,
+    ) -> Result<(), DockerError> {
         for _ in 0..ROUNDS {
-            let named = services.iter().filter_map(|id| world.services.get(id));
-            let mut wants = cause::queries(world, facts, named.clone());
-            // They may be victims, or share a node. No registry is waited for on their account.
-            let others = world.failing().filter(|other| world.state(&other.id).is_trouble());
-            wants.extend(
-                cause::queries(world, facts, named.chain(others)).into_iter().filter(FactQuery::is_for_cluster),
-            );
-            if wants.is_empty() || self.learn(&wants, world, facts).await.is_err() {
+            let wants = wants(world, facts);
+            if wants.is_empty() {
                 break;
             }
+            self.learn(&wants, world, facts).await?;
         }
+        Ok(())
+    }
+
+    /// Reads what the reports of these services need, but for their usage. What cannot be read stays unknown.
+    pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
+        let troubled = world.failing().map(|service| service.id.clone());
+        let troubled: Vec<ServiceId> =
+            troubled.filter(|id| world.state(id).is_trouble() && services.contains(id)).collect();
+        self.learn_causes(&troubled, world, facts).await;
+
+        self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
+        let wants = concerns::queries(world, &named(world, services));
+        let _ = self.learn(&wants, world, facts).await;
+
+        let mut wrong = named(world, services);
+        wrong.retain(|service| world.state(&service.id).is_trouble() || !concerns::of(world, service).is_empty());
+        let wrong: Vec<ServiceId> = wrong.into_iter().map(|service| service.id.clone()).collect();
+        self.learn_circumstances(&wrong, world).await;
+    }
+
+    /// Reads what the diagnoses of these services need, and then of others that fail. What cannot be read stays unknown.
+    pub async fn learn_causes(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
+        let wants = |world: &World, facts: &Facts| {
+            let mut wants = cause::queries(world, facts, named(world, services));
+            // They may be victims, or share a node. No registry is waited for on their account.
+            let others = world.failing().filter(|other| world.state(&other.id).is_trouble());
+            let all = named(world, services).into_iter().chain(others);
+            wants.extend(cause::queries(world, facts, all).into_iter().filter(FactQuery::is_for_cluster));
+            wants
+        };
+        let _ = self.learn_rounds(world, facts, wants).await;
     }
 
     /// Reads what happened around these services. What cannot be read stays unknown.
     pub async fn learn_circumstances(&self, services: &[ServiceId], world: &mut World) {
-        let mut facts = Facts::default();
-        for _ in 0..ROUNDS {
-            let wants =
-                circumstances::queries(world, &facts, services.iter().filter_map(|id| world.services.get(id)), None);
-            if wants.is_empty() || self.learn(&wants, world, &mut facts).await.is_err() {
-                break;
-            }
-        }
-    }
-
-    /// Reads what may be wrong with these services although they run, but for their usage. What cannot be read stays unknown.
-    pub async fn learn_concerns(&self, services: &[ServiceId], world: &mut World) {
-        self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
-        let named: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
-        let wants = concerns::queries(world, &named);
-        let _ = self.learn(&wants, world, &mut Facts::default()).await;
+        let wants = |world: &World, facts: &Facts| circumstances::queries(world, facts, named(world, services), None);
+        let _ = self.learn_rounds(world, &mut Facts::default(), wants).await;
     }
 
     /// Reads the logs of those of these services that run, and then what their errors call for. Each gets the time `limit`.
     pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
         for _ in 0..LOG_ROUNDS {
-            let named: Vec<_> = services.iter().filter_map(|id| world.services.get(id)).collect();
-            let wants = running_logs::queries(world, &named);
+            let wants = running_logs::queries(world, &named(world, services));
             self.learn_logs(wants, world, limit).await;
         }
     }
@@ -155,14 +175,7 @@ impl Cluster {
         world: &mut World,
         facts: &mut Facts,
     ) -> Result<(), DockerError> {
-        for _ in 0..ROUNDS {
-            let wants = check::queries(group, doc, world, facts);
-            if wants.is_empty() {
-                break;
-            }
-            self.learn(&wants, world, facts).await?;
-        }
-        Ok(())
+        self.learn_rounds(world, facts, |world, facts| check::queries(group, doc, world, facts)).await
     }
 
     /// Resolves the queries that the findings about a group's running images need.

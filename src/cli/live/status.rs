@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::cause::{blame, diagnose, diagnose_node};
-use pinnace_core::diagnosis::circumstances::next_step;
+use pinnace_core::diagnosis::cause::{blame, diagnose_node};
 use pinnace_core::diagnosis::running_logs;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::image::registry::Facts;
+use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::Summary;
 
 use pinnace_core::reference::digest_of;
@@ -25,7 +25,6 @@ use pinnace_core::world::{World, selector};
 use super::status_text::{self, ago};
 use super::{databases, diagnoses, drift, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use pinnace_core::diagnosis::concerns;
 
 use crate::cli::{Exit, Failure};
 
@@ -51,20 +50,16 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
         session.out.warn(&format!("cannot check whether a service has drifted from its pin: {}", failure.message), "");
         BTreeMap::new()
     });
-    let facts = diagnoses::read(&session, &mut world, is_shown).await;
     let ids: Vec<_> =
         world.services.values().filter(|service| is_shown(service)).map(|service| service.id.clone()).collect();
-    session.cluster.learn_concerns(&ids, &mut world).await;
+    let facts = diagnoses::read(&session, &mut world, &ids).await;
     let now = session.cluster.docker.clock().now();
     let shown = world.services.values().filter(|service| is_shown(service));
     let mut services: Vec<(HealthState, StatusService)> = shown
         .filter_map(|service| Some((service, world.health(&service.id)?)))
         .map(|(service, health)| {
             let returned = returned.get(&service.id).map(|back| returned_of(back, now));
-            let diagnosis = diagnose(&world, &facts, service);
-            let next = next_step(&world, service, diagnosis.as_ref());
-
-            let concerns = concerns::of(&world, service);
+            let ServiceReport { diagnosis, concerns, next, .. } = ServiceReport::of(&world, &facts, service);
             let drifted_from = drifted.remove(&service.id);
             (
                 health.state,

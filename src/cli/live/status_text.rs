@@ -9,6 +9,8 @@ use pinnace_core::diagnosis::concerns::despite_running;
 use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::report::incidents::incidents;
+use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::command::Command;
@@ -67,19 +69,7 @@ pub(super) fn print(
     for missing in &status.unreadable {
         document.paragraph(Tone::Warning.of("! "), missing);
     }
-    for (service, row) in &rows {
-        let has_diagnosis = row.diagnosis.as_ref().is_some_and(|found| found.is_wrong);
-        if !has_diagnosis && despite_running(world, service).is_some() {
-            document.gap();
-            for concern in &row.concerns {
-                document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
-            }
-            document.labelled(INDENT, &Circumstances::of(world, &Facts::default(), service).brief_lines(now));
-            diagnoses::add_next(&mut document, row.next.as_ref());
-        } else {
-            add_problem(&mut document, session, world, service, row);
-        }
-    }
+    add_problems(&mut document, session, world, &rows);
     session.out.print(&document);
 
     if let Some(limit) = &status.degraded {
@@ -195,9 +185,51 @@ fn node_verdict(nodes: &[StatusNode]) -> Text {
     }
 }
 
-/// Adds what is wrong with a service, if anything is.
-fn add_problem(document: &mut Document, session: &Session, world: &World, service: &Service, row: &StatusService) {
-    let Some(symptom) = row.diagnosis.as_ref().map(|found| &found.symptom).or(row.error.as_ref()) else { return };
+/// Adds each incident once, at the place of the service that is blamed, and the failures that are over.
+fn add_problems(document: &mut Document, session: &Session, world: &World, rows: &[(&Service, &StatusService)]) {
+    let reports = rows.iter().map(|(service, row)| ServiceReport {
+        service,
+        diagnosis: row.diagnosis.clone(),
+        concerns: row.concerns.clone(),
+        next: row.next.clone(),
+    });
+    let reports: Vec<ServiceReport<'_>> = reports.collect();
+    let incidents = incidents(world, &reports);
+    let others = incidents.iter().flat_map(|incident| incident.alike.iter().chain(&incident.affected));
+    let others: BTreeSet<_> = others.map(|report| &report.service.id).collect();
+
+    for ((service, row), report) in rows.iter().zip(&reports).filter(|((service, _), _)| !others.contains(&service.id))
+    {
+        let is_ailing = !report.fails() && despite_running(world, service).is_some();
+        let mut lines = if is_ailing {
+            document.gap();
+            for concern in &row.concerns {
+                document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
+            }
+            Circumstances::of(world, &Facts::default(), service).brief_lines(session.cluster.docker.clock().now())
+        } else {
+            add_symptom(document, session, world, service, row)
+        };
+        let incident = incidents.iter().find(|incident| incident.head.service.id == service.id);
+        lines.extend(incident.map(diagnoses::other_services).unwrap_or_default());
+        document.labelled(INDENT, &lines);
+        if is_ailing || report.fails() {
+            diagnoses::add_next(document, incident.and_then(|incident| incident.next.as_ref()));
+        }
+    }
+}
+
+/// Adds what is wrong with a service, if anything is, and returns the lines that explain it.
+fn add_symptom(
+    document: &mut Document,
+    session: &Session,
+    world: &World,
+    service: &Service,
+    row: &StatusService,
+) -> Vec<(&'static str, String)> {
+    let Some(symptom) = row.diagnosis.as_ref().map(|found| &found.symptom).or(row.error.as_ref()) else {
+        return Vec::new();
+    };
     document.gap();
     let tone = tone(Status::of(world, service).condition);
     let tone = if tone == Tone::Bad { tone } else { Tone::Strong };
@@ -222,10 +254,7 @@ fn add_problem(document: &mut Document, session: &Session, world: &World, servic
         );
     }
     lines.extend(row.concerns.iter().map(|concern| ("also", concern.text.clone())));
-    document.labelled(INDENT, &lines);
-    if row.diagnosis.as_ref().is_some_and(|found| found.is_wrong) {
-        diagnoses::add_next(document, row.next.as_ref());
-    }
+    lines
 }
 
 /// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.

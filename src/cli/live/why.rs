@@ -1,5 +1,7 @@
 //! `pinnace why`: shows what is wrong with a service or a node, why, and what would help.
 
+use std::collections::BTreeSet;
+
 use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
 use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
@@ -9,7 +11,9 @@ use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check, ru
 use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
+use pinnace_core::report::incidents::{Incident, incidents};
 use pinnace_core::report::node_report::{describe_moves, node_report};
+use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::{Status, old_version};
 use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
@@ -34,8 +38,6 @@ use pinnace_core::swarm::Availability;
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;
-/// The most rounds of reading what a rollback target depends on.
-const ROUNDS: usize = 8;
 
 /// Prints the diagnosis of a service, of those of a group that have one, or of a node; exit code 1 if something is wrong.
 pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) -> Result<Exit, Failure> {
@@ -58,12 +60,10 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
-    let facts = if is_named {
-        diagnoses::read_named(&session, &mut world, &meant).await
-    } else {
-        diagnoses::read(&session, &mut world, is_meant).await
-    };
-    session.cluster.learn_concerns(&meant, &mut world).await;
+    let mut facts = diagnoses::read(&session, &mut world, &meant).await;
+    if is_named {
+        diagnoses::read_failures(&session, &mut world, &meant, &mut facts).await;
+    }
     let query = measure::query_for_limits(&session, &world, &meant);
     measure::read(&session, &mut world, &query, all_nodes).await?;
     let mut services: Vec<Service> = world.members(&group).filter(|service| is_meant(service)).cloned().collect();
@@ -81,12 +81,12 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         services.iter().filter(|service| waits_for_placement(&world, &service.id)).cloned().collect::<Vec<_>>()
     {
         // A journal that cannot be read costs only the remedy of a rollback.
-        for _ in 0..ROUNDS {
-            let TargetSearch::Needs(wants) = way_back(&world, &Facts::default(), &service) else { break };
-            if session.need_journal(&mut world).await.is_err() {
-                break;
-            }
-            session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
+        if session.need_journal(&mut world).await.is_ok() {
+            let wants = |world: &World, facts: &Facts| match way_back(world, facts, &service) {
+                TargetSearch::Needs(wants) => wants,
+                _ => BTreeSet::new(),
+            };
+            session.cluster.learn_rounds(&mut world, &mut Facts::default(), wants).await?;
         }
         // Without their names, networks are named by their ids.
         let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
@@ -99,8 +99,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
     let (mut views, mut is_wrong) = (Vec::new(), false);
     let mut document = Document::default();
-    for (service, check) in services.iter().zip(&checks) {
-        let (placement, mut diagnosis) = (diagnose(&world, service), cause::diagnose(&world, &facts, service));
+    let reports: Vec<_> = services.iter().map(|service| ServiceReport::of(&world, &facts, service)).collect();
+    let incidents = incidents(&world, &reports);
+    for (report, check) in reports.iter().zip(&checks) {
+        let ServiceReport { service, mut diagnosis, concerns, next } = report.clone();
+        let placement = diagnose(&world, service);
         let waits = !placement.pending.is_empty() || placement.has_no_node;
         is_wrong |= waits || diagnosis.as_ref().is_some_and(|found| found.is_wrong);
         // The table of nodes says it better.
@@ -113,20 +116,24 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         }
         let next = match &diagnosis {
             Some(found) if is_in_table => found.next.clone(),
-            _ => diagnoses::next(&world, &facts, service),
+            _ => next,
         };
+        let is_of = |incident: &&Incident<'_, '_>| {
+            incident.alike.iter().chain([&incident.head]).any(|blamed| blamed.service.id == service.id)
+        };
+        let shared = incidents.iter().filter(|incident| !incident.alike.is_empty()).find(is_of);
+        let hint = shared.map_or(&next, |incident| &incident.next).clone();
         let circumstances = Circumstances::of(&world, &facts, service);
         document.gap();
         if !(waits && is_in_table) {
             headline(&mut document, &world, service, diagnosis.as_ref());
             diagnoses::add(
                 &mut document,
-                &Diagnosis { next: next.clone(), ..diagnosis.clone().unwrap_or_default() },
+                &Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() },
                 &[check.clone(), circumstances.lines(now)].concat(),
             );
         }
         add_placement(&mut document, service, &placement);
-        let concerns = concerns::of(&world, service);
         views.push(PendingService { diagnosis, circumstances, concerns, next, ..view(service, &placement, check) });
     }
     let meant: Vec<&Service> = meant.iter().filter_map(|id| world.services.get(id)).collect();
@@ -191,7 +198,7 @@ async fn health_check(session: &Session, world: &World, service: &Service) -> Ve
 async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) -> Result<Exit, Failure> {
     node_conditions::read(session, world).await;
     node_conditions::read_tasks(session, world, id).await;
-    let facts = diagnoses::read(session, world, |_| false).await;
+    let facts = diagnoses::read(session, world, &[]).await;
     // Without them, it only does not say when the node was away.
     let _ = session.cluster.learn(&[FactQuery::EngineEvents].into(), world, &mut Facts::default()).await;
     let now = session.cluster.docker.clock().now();

@@ -41,11 +41,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     read_entries(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;
-    let facts = diagnoses::read(&session, &mut world, |service| is_meant(&GroupKey::of(service))).await;
-    let ids: Vec<_> = troubled(&world, only).iter().map(|service| service.id.clone()).collect();
-    session.cluster.learn_circumstances(&ids, &mut world).await;
     let ids: Vec<_> = services(&world, only).map(|service| service.id.clone()).collect();
-    session.cluster.learn_concerns(&ids, &mut world).await;
+    let facts = diagnoses::read(&session, &mut world, &ids).await;
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;
     let period = Period::until(clock.now(), since, offset());

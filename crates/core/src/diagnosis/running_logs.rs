@@ -1,7 +1,7 @@
 //! Which logs of running services are read, and which were not. The cost does not grow with the swarm.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::NEIGHBOURS;
@@ -12,7 +12,7 @@ use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::timeline::activity::{Activity, BaselineQuery, LogQuery, Period, QueriedTask, SPAN};
-use crate::timeline::limits::{RECENT, UNATTENDED};
+use crate::timeline::limits::{NEW_REVISION, RECENT, UNATTENDED};
 use crate::world::{Lacks, World};
 
 /// The most services whose logs are read out of turn at a time.
@@ -48,6 +48,21 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
 pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a Service>) -> Vec<&'a Service> {
     let now = world.heard.unwrap_or_default();
     services.into_iter().filter(|service| runs(world, service) && is_new_revision(service, now)).collect()
+}
+
+/// Returns the queries that show whether the last deploys of these services are blamed for errors: for their logs, and those of their
+/// clients.
+pub(crate) fn blame_queries<'a>(
+    world: &'a World,
+    services: impl IntoIterator<Item = &'a Service>,
+) -> BTreeSet<FactQuery> {
+    let since = world.heard.map(|now| now.before(NEW_REVISION));
+    let deployed = services.into_iter().filter(|service| service.has_new_revision() && service.last_update() >= since);
+    let mut all = BTreeMap::new();
+    for service in deployed.filter(|service| runs(world, service)) {
+        all.extend(world.clients_of(service).take(BUDGET).chain([service]).map(|service| (&service.id, service)));
+    }
+    queries(world, &all.into_values().collect::<Vec<_>>())
 }
 
 /// Returns the queries of a console: for the services whose last reading calls for more, and for those whose turn it is.

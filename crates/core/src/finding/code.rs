@@ -420,7 +420,7 @@ codes! {
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
         "Add `--last-deploy` to undo the deploy that changed them instead.";
         "the engine keeps one previous spec";
-    SkipsDeploy = "skips-deploy", "warning; info for a release, for a previous spec that failed, and if you name the change to undo":
+    SkipsDeploy = "skips-deploy", "warning; info for a release, for a deploy that failed, and if you name the change to undo":
         "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";
         "this goes back past 1.1, which may have worked";
         "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";
@@ -600,7 +600,7 @@ codes! {
         "shop_db answers to the same name in a shared network, so shop_api may reach either";
         "Let the clients use whole names, such as `shop_db`, or keep the services out of the shared network.";
         "moby issues 40129 and 41532";
-    UnsetVariable = "unset-variable", "warning if it empties a value of the running service, else info":
+    UnsetVariable = "unset-variable", "warning if it empties a value of the running service, or if a `$` cuts a value short; else info":
         "The stack file uses a variable that is not set, or is empty, so that a value or a part of it is missing.";
         "DB_PASSWORD is not set, and would be missing from its environment DB_URL";
         "Set it, or name its file with `--env-file`. Write `${NAME:-}` if it may be empty.";

@@ -76,6 +76,6 @@ pub(crate) use rewrites::{before_rewrite, last_deploy_of, last_step_on, standing
 pub use rollback_target::RollbackTarget;
 pub(crate) use service_update::{MAYBE_CONTROL_PLANE, likely_client};
 pub(crate) use stack_deploy::{StackDeploy, Together};
-pub(crate) use standing::skipped;
+pub(crate) use standing::{PassedDeploy, Standing, passed};
 pub use target::{TargetSearch, undoes_rollback};
 pub(crate) use target::{before_last_change, default_target, earlier_image, is_mended_by_docker, last_resort};

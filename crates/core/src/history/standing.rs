@@ -12,7 +12,7 @@ use crate::timeline::{Clue, RunVerdict};
 
 /// What an earlier deploy is worth as a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(crate) enum Standing {
     Worked,
     LikelyWorked,
     Unknown,
@@ -22,7 +22,7 @@ pub(super) enum Standing {
 
 impl Standing {
     /// Judges the image of a deploy, with whatever templates it had.
-    pub fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
+    pub(super) fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
         if let Some(rollback) = past.rollback_of(deploy) {
             // A change that failed may have taken it back for the sake of another service.
             if !rollback.is_of_undone_change() || !has_own_trouble(past.world, past.service) {
@@ -51,8 +51,17 @@ pub(super) fn last_that_worked<'p, 'a>(
     earlier.find(|deploy| matches!(Standing::of_image(past, deploy), Standing::Worked | Standing::LikelyWorked))
 }
 
-/// Returns the newest deploy between the present one and a target that may have worked.
-pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Option<&'p Deploy<'a>> {
+/// A deploy between the present one and a target.
+pub(crate) struct PassedDeploy<'p, 'a> {
+    pub deploy: &'p Deploy<'a>,
+    pub standing: Standing,
+    /// Set if a rollback must not pass it unasked.
+    pub may_have_worked: bool,
+}
+
+/// Lists the deploys that a rollback to a target passes, the newest first.
+pub(crate) fn passed<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Vec<PassedDeploy<'p, 'a>> {
+    let mut all = Vec::new();
     for deploy in &past.deploys[1..] {
         let has_target_image = is_named(deploy.image, &target.editable_fields.image);
         let has_target_parts = target
@@ -61,12 +70,6 @@ pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Op
             .is_none_or(|revision| past.copy_of(deploy).is_some_and(|copy| !copy.has_other_parts(revision)));
         if (has_target_image && has_target_parts) || deploy.until < target.last_use() {
             break;
-        }
-
-        // It was replaced before it could have settled.
-        let is_brief = deploy.tasks().next().is_some() && deploy.until < Some(deploy.at.after(SETTLED));
-        if is_brief && deploy.rollout != Some(&UpdateState::Completed) {
-            continue;
         }
 
         let standing = if has_failed(past, deploy) {
@@ -80,11 +83,14 @@ pub(crate) fn skipped<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Op
         } else {
             continue;
         };
-        if may_have_worked(standing, deploy.rollout, deploy.is_previous_spec()) {
-            return Some(deploy);
-        }
+        // It was replaced before it could have settled.
+        let is_brief = deploy.tasks().next().is_some()
+            && deploy.until < Some(deploy.at.after(SETTLED))
+            && deploy.rollout != Some(&UpdateState::Completed);
+        let may_have_worked = !is_brief && may_have_worked(standing, deploy.rollout, deploy.is_previous_spec());
+        all.push(PassedDeploy { deploy, standing, may_have_worked });
     }
-    None
+    all
 }
 
 fn may_have_worked(standing: Standing, rollout: Option<&UpdateState>, is_previous_spec: bool) -> bool {
@@ -155,8 +161,8 @@ mod tests {
             let sample = story(told);
             let past = Past::of(&sample.world, &sample.service);
             let first = past.deploys.iter().find(|deploy| tag(deploy.image) == "1").unwrap();
-            let found = skipped(&past, &past.image_target(first));
-            assert_eq!(found.map(|deploy| tag(deploy.image)), expected, "{told}");
+            let found = passed(&past, &past.image_target(first)).into_iter().find(|passed| passed.may_have_worked);
+            assert_eq!(found.map(|passed| tag(passed.deploy.image)), expected, "{told}");
         }
     }
 }

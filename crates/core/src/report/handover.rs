@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::incidents::{Incident, incidents};
+use super::service::ServiceReport;
 use super::summary::{Status, old_version};
 use crate::change::ChangeState;
-use crate::diagnosis::cause::{diagnose, diagnose_node};
+use crate::diagnosis::cause::{causes, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
-use crate::diagnosis::concerns::{self, ConcernKind};
+use crate::diagnosis::concerns::{self, Concern, ConcernKind};
 use crate::diagnosis::erring::Erring;
 use crate::diagnosis::running_logs;
 use crate::history::{Episode, HistoryEntry, episodes, incident_entries, node_conditions, returned, unread};
@@ -18,6 +20,7 @@ use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
 use crate::plan::Scope;
+use crate::reference::apart;
 use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode, Task};
 use crate::text::command::Command;
 use crate::text::name_list::join_names;
@@ -178,7 +181,7 @@ impl Handover {
                 entry => {
                     let line = happened(episode, period);
                     if went_back(&entry) {
-                        all.rolled_back.push(format!("{line}{}", steps_back(&entry)));
+                        all.rolled_back.push(format!("{line}{}{}", steps_back(&entry), taken_out(&entry)));
                     }
                     all.changed.push(line);
                     times.push(entry.at());
@@ -304,35 +307,13 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
     for node in world.nodes.values() {
         all.extend(diagnose_node(world, facts, node).map(|found| format!("node {}: {}", node.hostname, found.symptom)));
     }
-    for service in troubled(world, only) {
-        let Some(health) = world.health(&service.id) else { continue };
-        let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
-        // The last words are a line of a log, which a handover has only on request.
-        let diagnosis = diagnose(world, facts, service).unwrap_or_default();
-        let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
-        let why = format!(": {}{cause}", diagnosis.symptom);
-        let (state, running, desired) = (Status::of(world, service).word, health.running, health.desired);
-        let around = Circumstances::of(world, facts, service).without_log();
-        let events = around
-            .events
-            .iter()
-            .filter(|event| event.at >= period.since)
-            .map(|event| format!("{} {}", period.clock(event.at), event.text));
-        let around: Vec<String> =
-            around.places.iter().chain(&around.facts).cloned().chain(events).map(|text| format!(". {text}")).collect();
-        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}{}", service.name, around.concat()));
-    }
-    for service in ailing(world, only) {
-        let state = Status::of(world, service).word;
-        for concern in concerns::of(world, service) {
-            // The error is a line of a log too.
-            let text = match Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors) {
-                Some(erring) => erring.with_origin("runs, and keeps logging errors"),
-                None => concern.text,
-            };
-            all.push(format!("{}: {state}: {text}", service.name));
-        }
-    }
+    let is_root = |service: &&Service| causes(world).roots.contains_key(&service.id);
+    let mut listed = [troubled(world, only), ailing(world, only)].concat();
+    let quiet_roots =
+        services(world, only).filter(is_root).filter(|root| listed.iter().all(|other| other.id != root.id));
+    listed.splice(..0, quiet_roots.collect::<Vec<_>>());
+    let reports: Vec<_> = listed.into_iter().map(|service| ServiceReport::of(world, facts, service)).collect();
+    all.extend(incidents(world, &reports).iter().map(|incident| describe_incident(world, facts, incident, period)));
     for service in services(world, only) {
         all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name)));
         let back = returned::of(world, &GroupKey::of(service), service);
@@ -341,6 +322,51 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         );
     }
     all.iter().map(|item| clean(item)).collect()
+}
+
+/// The most important comes first: an item is cut at its end.
+fn describe_incident(world: &World, facts: &Facts, incident: &Incident<'_, '_>, period: Period) -> String {
+    let Incident { head, alike, affected, next } = incident;
+    let names = |reports: &[&ServiceReport<'_>]| {
+        let name = |service: &Service| format!("{} ({})", service.name, Status::of(world, service).word);
+        join_names(&reports.iter().map(|report| name(report.service)).collect::<Vec<_>>(), ITEMS)
+    };
+    let mut parts = vec![describe_service(world, head, period)];
+    parts.extend((!alike.is_empty()).then(|| format!("The same deploy broke {}", names(alike))));
+    parts.extend((!affected.is_empty()).then(|| format!("It affects {}", names(affected))));
+    parts.extend(next.as_ref().map(|next| match &next.command {
+        Some(command) => format!("Next: {} ({})", next.text, command.line()),
+        None => format!("Next: {}", next.text),
+    }));
+    if head.fails() {
+        let around = Circumstances::of(world, facts, head.service).without_log();
+        let events = around.events.iter().filter(|event| event.at >= period.since);
+        let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
+        parts.extend(around.places.iter().chain(&around.facts).cloned().chain(events));
+    }
+    parts.join(". ")
+}
+
+/// The error is a line of a log, which a handover has only on request.
+fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -> String {
+    let ServiceReport { service, diagnosis, concerns, .. } = report;
+    let state = Status::of(world, service).word;
+    let Some((diagnosis, health)) = diagnosis.as_ref().filter(|_| report.fails()).zip(world.health(&service.id)) else {
+        let describe = |concern: &Concern| match Erring::of(world, service) {
+            Some(erring) if concern.kind == ConcernKind::LogsErrors => {
+                erring.with_origin("runs, and keeps logging errors")
+            }
+            _ => concern.text.clone(),
+        };
+        return format!("{}: {state}: {}", service.name, concerns.iter().map(describe).collect::<Vec<_>>().join("; "));
+    };
+    let tasks = format!("{}/{} tasks run", health.running, health.desired);
+    if !health.state.is_trouble() {
+        return format!("{}: {state}, {tasks}, but it is {}", service.name, diagnosis.symptom);
+    }
+    let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
+    let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
+    format!("{}: {state}{since}, {tasks}: {}{cause}", service.name, diagnosis.symptom)
 }
 
 fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
@@ -392,6 +418,21 @@ fn steps_back(entry: &HistoryEntry<'_>) -> String {
     let steps = record.plan.steps.iter().enumerate();
     let back: Vec<&str> = steps.filter(|(at, _)| change.went_back(*at)).map(|(_, step)| step.name.as_str()).collect();
     if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
+}
+
+/// Names the images that a rollback has replaced. No other record of their deploy may be left.
+fn taken_out(entry: &HistoryEntry<'_>) -> String {
+    let Some(plan) = entry.change().and_then(|change| Some(&change.record.as_ref()?.plan)) else {
+        return String::new();
+    };
+    let replaced =
+        plan.image_updates().map(|placed| placed.image).filter(|image| plan.goes_back() && !image.keeps_image());
+    let images: BTreeSet<String> = replaced.map(|image| apart(&image.from.image, &image.to.image).0).collect();
+    if images.is_empty() {
+        String::new()
+    } else {
+        clean(&format!("; instead of {}", join_names(&Vec::from_iter(images), ITEMS)))
+    }
 }
 
 fn happened(episode: &Episode<'_>, period: Period) -> String {

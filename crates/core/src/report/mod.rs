@@ -2,9 +2,11 @@
 
 pub mod handover;
 pub mod image_search;
+pub mod incidents;
 pub mod inspect;
 pub mod node_report;
 pub mod outcome;
+pub mod service;
 pub mod summary;
 pub mod updates;
 pub mod usage;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::{NodeId, Service, ServiceId};
+use crate::swarm::{NodeId, Service, ServiceId, Task};
 use crate::time::Time;
 use crate::timeline::activity::{
     Activity, Baseline, EarlierRun, ErrorOnset, LogReading, LoggedError, Period, Requests, SPAN, StoppedWork, Unread,
@@ -248,6 +248,14 @@ impl World {
             Some(ErrorOnset::Older) => !log.earlier_runs().is_empty(),
             _ => false,
         }
+    }
+
+    /// Lists a task of each earlier revision that kept logging errors, the newest first, back to the last one that worked.
+    pub(crate) fn earlier_erring_tasks(&self, service: &ServiceId) -> Vec<&Task> {
+        let runs = self.running_log(service).map_or(&[][..], RunningLog::earlier_runs);
+        let ids =
+            runs.iter().filter_map(|run| if let EarlierRun::Erred { task, .. } = run { Some(task) } else { None });
+        ids.filter_map(|id| self.tasks(service).iter().find(|task| task.id == *id)).collect()
     }
 
     /// Returns the error that marked a service until a few minutes ago, unless one goes on.

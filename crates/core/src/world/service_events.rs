@@ -1,7 +1,7 @@
 //! What happened to services and nodes lately: as the engine remembers it, and as it was seen since.
 
 use super::World;
-use crate::swarm::{Node, NodeState, Service, ServiceId, ServiceMode, UpdateState};
+use crate::swarm::{Node, NodeState, REPLICAS, Service, ServiceId, ServiceMode, UpdateState};
 use crate::time::Time;
 use crate::timeline::NodeReturn;
 use crate::timeline::limits::SLACK;
@@ -88,6 +88,19 @@ impl ServiceEvents {
 }
 
 impl World {
+    /// Returns from how many replicas a service was last scaled to 0, and when.
+    pub(crate) fn last_stop(&self, service: &Service) -> Option<(u64, Time)> {
+        self.service_events().iter().rev().find_map(|event| match event.kind {
+            ServiceEventKind::Scaled { from, to: 0 } if event.service == service.id => Some((from, event.at)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn replicas_before_stop(&self, service: &Service) -> u64 {
+        let before = service.previous_differs.iter().find(|part| part.path == REPLICAS).and_then(|part| part.before);
+        before.or(self.last_stop(service).map(|(from, _)| from)).unwrap_or(1)
+    }
+
     /// Adds returns of nodes; returns the services that have to be assessed again.
     pub(super) fn learn_returns(&mut self, mut returns: Vec<NodeReturn>) -> Option<Vec<ServiceId>> {
         let is_same =

@@ -5,9 +5,9 @@ use crate::scripts::keys::Desk;
 use crate::scripts::random::number;
 use crate::scripts::random::sequence::Dice;
 
-const DOCS: &str = "shop_docs";
-const JOB: &str = "INFO job 17 done";
-const DEFECT: &str = "TypeError: Cannot read properties of undefined";
+pub(super) const DOCS: &str = "shop_docs";
+pub(super) const JOB: &str = "INFO job 17 done";
+pub(super) const DEFECT: &str = "TypeError: Cannot read properties of undefined";
 /// Without its time, it no longer is the value of the variable that makes the simulator log it.
 const REFUSED: &str = "2026-01-01 10:00:00 ERROR redis refused the connection";
 const SERVED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 200 30"#;
@@ -15,14 +15,14 @@ const FAILED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 500 30"#;
 
 impl Incident {
     /// Deploys a revision that logs a line each second, and from some second of its tasks on another one.
-    fn release(&mut self, tag: &str, line: &str, later: Option<(u64, &str)>) {
+    pub(super) fn release(&mut self, tag: &str, line: &str, later: Option<(u64, &str)>) {
         let later = later.map(|(second, line)| format!("SIM_LOGS_LATER={second} {line}"));
         let variables: Vec<String> = [format!("SIM_LOGS={line}")].into_iter().chain(later).collect();
         let (_, image) = self.swarm.image(&format!("app:{tag}"));
         self.edit_container(DOCS, &json!({ "Image": image, "Env": variables }));
     }
 
-    async fn after_release(line: &str, seconds: u64) -> Self {
+    pub(super) async fn after_release(line: &str, seconds: u64) -> Self {
         let mut incident = Self::of(SHOP);
         incident.release(GOOD, line, None);
         pass(seconds).await;
@@ -47,11 +47,12 @@ impl Incident {
 #[tokio::test(start_paused = true)]
 async fn the_previous_revision_and_the_first_requests_decide() {
     for (before, seconds, first, later, cause, command) in [
-        (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
-        (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs --last-deploy"),
+        (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs"),
+        (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs"),
         (JOB, 600, JOB, Some((150, DEFECT)), "likely not its last deploy", "pinnace logs"),
         (SERVED, 600, SERVED, Some((150, FAILED)), "likely not its last deploy", "pinnace logs"),
-        (DEFECT, 600, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
+        (DEFECT, 600, DEFECT, None, "likely: its own deploy from 1.0.0 to 1.0.1", "pinnace rollback shop_docs"),
+        (DEFECT, 4000, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
         (JOB, 7, DEFECT, None, "not known. Possibly its own deploy", "pinnace logs"),
         (
             JOB,

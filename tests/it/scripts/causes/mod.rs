@@ -1,6 +1,7 @@
 //! What pinnace names as the cause of an incident that began before it was started.
 
 mod advice;
+mod answers;
 mod circumstances;
 mod console;
 mod counted_logs;

@@ -9,9 +9,8 @@ use super::trouble::{Trouble, was_failing};
 use crate::history::{Deploy, last_deploy};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{HealthState, REPLICAS, STACK, Service, ServiceMode, has_started};
+use crate::swarm::{HealthState, STACK, Service, ServiceMode, has_started};
 use crate::text::command::Command;
-use crate::time::Time;
 use crate::timeline::Workload;
 use crate::timeline::limits::{SLACK, USUAL_START};
 use crate::world::{ServiceEventKind, World};
@@ -133,22 +132,9 @@ pub(super) fn blames_deploy(suspects: &[Suspect<'_>]) -> bool {
     suspects.iter().any(|suspect| suspect.holds() && matches!(suspect.cause, Cause::Deploy(_)))
 }
 
-/// Returns from how many replicas a service was last scaled to 0, and when.
-fn last_stop(world: &World, service: &Service) -> Option<(u64, Time)> {
-    world.service_events().iter().rev().find_map(|event| match event.kind {
-        ServiceEventKind::Scaled { from, to: 0 } if event.service == service.id => Some((from, event.at)),
-        _ => None,
-    })
-}
-
-pub(crate) fn replicas_before_stop(world: &World, service: &Service) -> u64 {
-    let before = service.previous_differs.iter().find(|part| part.path == REPLICAS).and_then(|part| part.before);
-    before.or(last_stop(world, service).map(|(from, _)| from)).unwrap_or(1)
-}
-
 fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
-    let remedy = Some(Command::Scale(service.name.clone(), replicas_before_stop(world, service)));
-    let at = last_stop(world, service).map(|(_, at)| at).or(service.updated);
+    let remedy = Some(Command::Scale(service.name.clone(), world.replicas_before_stop(service)));
+    let at = world.last_stop(service).map(|(_, at)| at).or(service.updated);
     UsedService { remedy, ..UsedService::of(service, Event::ScaledToZero, at) }
 }
 

@@ -13,7 +13,6 @@ mod symptom;
 mod trouble;
 mod words;
 
-pub(crate) use chain::replicas_before_stop;
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may_undo_last_deploy};
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};

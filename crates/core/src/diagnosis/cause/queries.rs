@@ -6,6 +6,7 @@ use super::chain::Chain;
 use super::trouble::Trouble;
 use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
 use crate::history::rebuilt::unread_builds;
+use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
 use crate::swarm::{GroupKey, Service};
@@ -58,6 +59,11 @@ fn open<'a>(
         // They may have the only revision to go back to.
         wants.extend(world.release_query(&GroupKey::of(service)));
         wants.extend(unread_builds(world, service));
+        if trouble.is_replaced {
+            // The last change says whether it took that revision back.
+            let history = world.history(&GroupKey::of(service));
+            wants.extend(unread(history, history.newest().into_iter()));
+        }
         if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
             let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
             wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));

@@ -8,11 +8,11 @@ use super::prepare;
 use super::rules::node;
 use super::suspect::{Cause, Event, Suspect, decide};
 use super::trouble::Trouble;
-use crate::history::{Past, TargetSearch, default_target, has_own_trouble, revisions, widen_to_last_deploy};
+use crate::diagnosis::erring;
+use crate::history::{Past, TargetSearch, default_target, has_own_trouble, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
 use crate::text::command::Command;
-use crate::timeline::RunVerdict;
 use crate::world::{Causes, Root, World};
 
 /// The most services that are compared.
@@ -54,18 +54,9 @@ pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
     causes(world).roots.get(&service.id).is_some_and(|root| matches!(root.remedy, Some(Command::Rollback(..))))
 }
 
-/// Returns whether a service has to go back to what worked although its tasks may look healthy: it breaks others, or its deploy
-/// brought errors, and the revision before it failed too.
+/// Returns whether a service has to go back to what worked although its tasks may look healthy: it breaks others, or is blamed for errors.
 pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
-    if breaks_others(world, service) {
-        return true;
-    }
-    if !world.errs_since_deploy(&service.id) {
-        return false;
-    }
-    let all = revisions(world, service);
-    all.get(1).is_some_and(|before| before.verdict == RunVerdict::FailedHere)
-        && !Past::of(world, service).has_gone_back()
+    breaks_others(world, service) || erring::is_blamed(world, service)
 }
 
 /// Returns all suspects, those that hold first.

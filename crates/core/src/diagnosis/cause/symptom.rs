@@ -189,7 +189,7 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     } else {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
-    let has_recovered = health.has_recovered() || (trouble.is_replaced && trouble.is_over());
+    let has_recovered = health.has_recovered() || (trouble.is_replaced && health.state == HealthState::Ok);
     let when = if !trouble.is_replaced {
         "lately".to_owned()
     } else if same(&task.image, service.image()) {

@@ -58,8 +58,10 @@ impl<'a> Trouble<'a> {
         let first = failures.last().copied();
         let own = tasks.iter().filter(|task| service.is_revision_of(task) || ran_by_tag(world, service, task));
         let own = own.min_by_key(|task| task.created);
-        let is_taken_back = replaced.is_some() && (service.rollback().is_some() || own?.created < first?.created);
         let past = Past::of(world, service);
+        let is_last_undone = past.has_gone_back() && first.is_some_and(|task| past.is_of_deploy_before(task));
+        let is_taken_back =
+            replaced.is_some() && (service.rollback().is_some() || is_last_undone || own?.created < first?.created);
         let deploy = if is_taken_back { past.deploy_of(first?) } else { past.last_deploy() }.cloned();
         let (at, is_forgotten) = if is_wrong {
             (health.since.unwrap_or(now), health.since_or_earlier || health.since.is_none())

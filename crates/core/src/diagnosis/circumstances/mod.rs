@@ -132,7 +132,7 @@ impl Circumstances {
 }
 
 /// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
-pub fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
+pub(crate) fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
     if matches!(world.state(&service.id), HealthState::Held | HealthState::HeldLong)
         && let Some(open) = world.history(&GroupKey::of(service)).unfinished()
     {

@@ -11,7 +11,8 @@ mod words;
 
 use self::rule::{Blame, ServerState, Signs};
 use self::servers::{ServerSign, SuspectServer};
-use crate::history::{Deploy, last_deploy};
+use super::NEIGHBOURS;
+use crate::history::{Deploy, Past, last_deploy};
 use crate::swarm::Service;
 use crate::swarm::postmortem::Topic;
 use crate::timeline::activity::{ErrorOnset, LoggedError, NewError};
@@ -30,6 +31,8 @@ pub struct Erring<'a> {
     blame: Blame,
     /// The deploy that the logs were compared across.
     deploy: Option<Deploy<'a>>,
+    /// The earlier deploy with which the error came.
+    origin: Option<Deploy<'a>>,
     server: Option<SuspectServer<'a>>,
     job: Option<&'a Service>,
 }
@@ -43,6 +46,9 @@ impl<'a> Erring<'a> {
         let server = servers::suspect(world, service, error);
         let job = jobs::suspect(world, service, error);
 
+        let first_erring = world.earlier_erring_tasks(&service.id).pop();
+        let origin = first_erring.and_then(|task| Past::of(world, service).deploy_of(task).cloned());
+
         let mut changed = deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
         let may_be_elsewhere = match error.words.topic {
             Topic::Disk | Topic::Machine => true,
@@ -53,6 +59,7 @@ impl<'a> Erring<'a> {
         let blame = rule::decide(Signs {
             onset,
             names_own_change: changed.any(|name| error.words.variables.contains(name)),
+            has_earlier_origin: origin.is_some(),
             server: match server.as_ref().map(|server| &server.sign) {
                 Some(ServerSign::Down) => ServerState::Down,
                 Some(_) => ServerState::Suspect,
@@ -62,7 +69,7 @@ impl<'a> Erring<'a> {
             may_be_elsewhere,
         });
         let (server, job) = (server.filter(|_| blame == Blame::Server), job.filter(|_| blame == Blame::Job));
-        Some(Self { world, service, error, blame, deploy, server, job })
+        Some(Self { world, service, error, blame, deploy, origin, server, job })
     }
 
     /// Returns whether its own last deploy is known not to be the cause.
@@ -70,12 +77,22 @@ impl<'a> Erring<'a> {
         matches!(self.blame, Blame::Server | Blame::Job | Blame::Later | Blame::Older)
     }
 
+    /// Returns whether a deploy of its own is blamed.
+    fn blames_release(&self) -> bool {
+        matches!(self.blame, Blame::Release | Blame::EarlierRelease)
+    }
+
+    /// Returns the other service that is blamed.
+    pub(crate) fn server(&self) -> Option<&'a Service> {
+        self.server.as_ref().map(|server| server.service)
+    }
+
     /// Returns the server whose deploy is blamed.
     pub fn server_to_roll_back(&self) -> Option<&'a Service> {
         let SuspectServer { service, sign } = self.server.as_ref()?;
         let is_blamed = match sign {
             ServerSign::Changed(_) => true,
-            ServerSign::LogsErrors => Erring::of(self.world, service)?.blame == Blame::Release,
+            ServerSign::LogsErrors => Erring::of(self.world, service)?.blames_release(),
             _ => false,
         };
         is_blamed.then_some(*service)
@@ -93,6 +110,22 @@ impl<'a> Erring<'a> {
             job: self.job.map(|job| job.name.clone()),
         }
     }
+}
+
+/// Returns whether a service keeps logging errors for which no other service is blamed.
+pub fn has_own_errors(world: &World, service: &Service) -> bool {
+    Erring::of(world, service).is_some_and(|erring| erring.server.is_none())
+}
+
+/// Returns whether a deploy of a service is blamed for errors, its own or those of a client, and has not been taken back.
+pub(crate) fn is_blamed(world: &World, service: &Service) -> bool {
+    let blames_it = |client: &Service| {
+        Erring::of(world, client)
+            .and_then(|erring| erring.server_to_roll_back())
+            .is_some_and(|server| server.id == service.id)
+    };
+    let has_own = Erring::of(world, service).is_some_and(|erring| erring.blames_release());
+    (has_own || world.clients_of(service).take(NEIGHBOURS).any(blames_it)) && !Past::of(world, service).has_gone_back()
 }
 
 /// Returns the last deploy, if the tasks that were read are of its revision, and the log that stands for its start is of that time.

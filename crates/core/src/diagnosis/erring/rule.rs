@@ -5,6 +5,8 @@ use crate::timeline::activity::ErrorOnset;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Blame {
     Release,
+    /// An earlier deploy, whose errors the last one has not ended.
+    EarlierRelease,
     PossiblyRelease,
     /// A service that it uses.
     Server,
@@ -28,10 +30,13 @@ pub(super) enum ServerState {
 }
 
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "the signs are independent")]
 pub(super) struct Signs {
     pub onset: ErrorOnset,
     /// Set if the error names a variable that the deploy changed.
     pub names_own_change: bool,
+    /// Set if the logs of earlier revisions show with which deploy it came.
+    pub has_earlier_origin: bool,
     pub server: ServerState,
     /// Set if it began with a job, in tasks that were there before.
     pub began_with_job: bool,
@@ -49,6 +54,7 @@ pub(super) fn decide(signs: Signs) -> Blame {
         ErrorOnset::WithDeploy if !signs.may_be_elsewhere => Blame::Release,
         ErrorOnset::WithDeploy | ErrorOnset::PossiblyWithDeploy => Blame::PossiblyRelease,
         ErrorOnset::Later => Blame::Later,
+        ErrorOnset::Older if signs.has_earlier_origin && !signs.may_be_elsewhere => Blame::EarlierRelease,
         ErrorOnset::Older => Blame::Older,
         ErrorOnset::Unknown => Blame::Unknown,
     }
@@ -63,10 +69,12 @@ mod tests {
         let new = Signs {
             onset: ErrorOnset::WithDeploy,
             names_own_change: false,
+            has_earlier_origin: false,
             server: ServerState::Clear,
             began_with_job: false,
             may_be_elsewhere: false,
         };
+        let hotfix = Signs { onset: ErrorOnset::Older, has_earlier_origin: true, ..new };
         for (signs, expected) in [
             (new, Blame::Release),
             (Signs { server: ServerState::Down, names_own_change: true, ..new }, Blame::Server),
@@ -77,6 +85,9 @@ mod tests {
             (Signs { onset: ErrorOnset::Later, names_own_change: true, ..new }, Blame::Later),
             (Signs { onset: ErrorOnset::Later, server: ServerState::Suspect, ..new }, Blame::Server),
             (Signs { onset: ErrorOnset::Older, ..new }, Blame::Older),
+            (hotfix, Blame::EarlierRelease),
+            (Signs { may_be_elsewhere: true, ..hotfix }, Blame::Older),
+            (Signs { server: ServerState::Down, ..hotfix }, Blame::Server),
             (Signs { began_with_job: true, names_own_change: true, ..new }, Blame::Job),
             (Signs { began_with_job: true, server: ServerState::Suspect, ..new }, Blame::Server),
             (Signs { began_with_job: true, onset: ErrorOnset::Later, ..new }, Blame::Job),

@@ -129,6 +129,19 @@ fn changed_in_between<'a>(world: &'a World, client: &'a Service, error: &LoggedE
     })
 }
 
+/// Finds a service of the same group that was deployed just before an error began. Time alone makes that no more than possible.
+pub(super) fn deployed_before<'a>(
+    world: &'a World,
+    service: &Service,
+    error: &LoggedError,
+) -> Option<(&'a Service, Deploy<'a>)> {
+    let just_before = error.oldest.before(DEFAULT_WAIT)..=error.oldest.after(SLACK);
+    let group = GroupKey::of(service);
+    let others = world.members(&group).filter(|other| error.is_beginning && other.id != service.id).take(NEIGHBOURS);
+    let deploys = others.filter_map(|other| Some((other, last_deploy(world, other)?)));
+    deploys.filter(|(_, deploy)| just_before.contains(&deploy.at)).max_by_key(|(_, deploy)| deploy.at)
+}
+
 fn sign<'a>(world: &'a World, client: &Service, server: &'a Service, error: &LoggedError) -> Option<ServerSign<'a>> {
     let health = world.health(&server.id)?;
     if (health.state.is_trouble() || health.state == HealthState::Stopped) && health.running == 0 {

@@ -1,16 +1,14 @@
 //! The words for a service that logs errors.
 
-use super::servers::{ServerSign, SuspectServer};
-use super::{Blame, Erring};
+use super::servers::{ServerSign, SuspectServer, deployed_before};
+use super::{Blame, Erring, is_blamed};
 use crate::diagnosis::NextStep;
-use crate::diagnosis::cause::replicas_before_stop;
 use crate::diagnosis::next_step::{advice, step};
-use crate::history::{Deploy, Past};
+use crate::history::Past;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, Service};
 use crate::text::clean;
 use crate::text::command::Command;
-use crate::text::command::Flag;
 use crate::text::name_list::counted;
 use crate::time::span;
 use crate::timeline::activity::{PreviousLog, Stretch};
@@ -36,6 +34,7 @@ impl Erring<'_> {
             (Some(server), _) => format!("{text}, likely because of {}", server.service.name),
             _ if let Some(job) = self.job => format!("{text}, since the job {} ran", job.name),
             (_, Blame::Release) => format!("{text}, since its deploy"),
+            (_, Blame::EarlierRelease) => format!("{text}, since an earlier deploy"),
             (_, Blame::PossiblyRelease) => format!("{text}, possibly since its deploy"),
             (_, Blame::Later) => format!("{text}, from well after its deploy"),
             (_, Blame::Older) => format!("{text}, older than its deploy"),
@@ -89,10 +88,20 @@ impl Erring<'_> {
             return Some(clean(&text));
         }
 
-        let deploy = self.deploy.as_ref()?;
+        if matches!(self.blame, Blame::Later | Blame::Unknown)
+            && let Some((other, deploy)) = deployed_before(self.world, self.service, self.error)
+        {
+            let changed = format!("{}, which changed{}", other.name, deploy.describe(" its"));
+            return Some(clean(&format!("not known. Possibly {changed} just before the errors began.")));
+        }
+
+        let deploy = self.origin.as_ref().filter(|_| self.blame == Blame::EarlierRelease).or(self.deploy.as_ref())?;
         let own = format!("its own deploy{}", deploy.describe(", which changed its"));
         Some(clean(&match self.blame {
             Blame::Release => format!("likely: {own}. The errors began with it."),
+            Blame::EarlierRelease => {
+                format!("likely: {own}. The errors began with it, and no later deploy has ended them.")
+            }
             Blame::PossiblyRelease => {
                 match self.error.past.filter(|past| past.is_start_whole && past.start.duration >= SETTLED) {
                     Some(past) => format!(
@@ -113,32 +122,26 @@ impl Erring<'_> {
 
     pub(crate) fn next(&self) -> NextStep {
         let name = self.service.name.clone();
-        match (&self.server, &self.deploy) {
-            (Some(SuspectServer { service, sign }), _) => match sign {
-                ServerSign::Changed(write) => roll_back(&format!("roll {} back", service.name), service, write),
+        match &self.server {
+            Some(SuspectServer { service, sign }) => match sign {
+                ServerSign::Changed(_) => roll_back(service),
                 ServerSign::Down if self.world.state(&service.id) == HealthState::Stopped => step(
                     format!("start {} again", service.name),
-                    Command::Scale(service.name.clone(), replicas_before_stop(self.world, service)),
+                    Command::Scale(service.name.clone(), self.world.replicas_before_stop(service)),
                 ),
                 ServerSign::Down => {
                     step(format!("see why {} does not run", service.name), Command::Why(service.name.clone()))
                 }
-                ServerSign::LogsErrors
-                    if let Some(Erring { blame: Blame::Release, deploy: Some(write), .. }) =
-                        Erring::of(self.world, service)
-                        && !Past::of(self.world, service).has_gone_back() =>
-                {
-                    roll_back(&format!("roll {} back", service.name), service, &write)
-                }
+                ServerSign::LogsErrors if is_blamed(self.world, service) => roll_back(service),
                 _ => step(format!("look at {}", service.name), Command::Why(service.name.clone())),
             },
             _ if let Some(job) = self.job => {
                 step(format!("see what {} did", job.name), Command::Logs(job.name.clone()))
             }
-            (None, _) if self.blame == Blame::Release && Past::of(self.world, self.service).has_gone_back() => {
+            None if self.blames_release() && Past::of(self.world, self.service).has_gone_back() => {
                 step("choose an earlier revision", Command::Revisions(name))
             }
-            (None, Some(write)) if self.blame == Blame::Release => roll_back("roll it back", self.service, write),
+            None if self.blames_release() => step("roll it back", Command::rollback(&name)),
             _ if let [UnknownHost::Outside(host), ..] =
                 self.world.unknown_hosts(self.service, &self.error.words)[..] =>
             {
@@ -152,8 +155,6 @@ impl Erring<'_> {
     }
 }
 
-/// A service whose tasks run gets only its image back, unless the command asks for more.
-fn roll_back(text: &str, service: &Service, deploy: &Deploy<'_>) -> NextStep {
-    let flags = if deploy.edits.is_empty() { Vec::new() } else { vec![Flag::LastDeploy] };
-    step(text, Command::Rollback(service.name.clone(), flags))
+fn roll_back(server: &Service) -> NextStep {
+    step(format!("roll {} back", server.name), Command::rollback(&server.name))
 }

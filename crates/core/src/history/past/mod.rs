@@ -88,6 +88,11 @@ impl<'a> Past<'a> {
         self.deploys.iter().find(|deploy| deploy.tasks().any(|own| own.id == task.id))
     }
 
+    /// Returns whether a task is of the deploy that the present one replaced.
+    pub(crate) fn is_of_deploy_before(&self, task: &Task) -> bool {
+        self.deploys.get(1).is_some_and(|before| before.tasks().any(|own| own.id == task.id))
+    }
+
     /// Returns the deploy since which the service has its image.
     pub(crate) fn arrival_of_image(&self) -> &Deploy<'a> {
         let with_image = self.deploys.iter().take_while(|deploy| same(deploy.image, self.service.image()));

@@ -3,7 +3,7 @@
 use crate::diagnosis::cause::breaks_others;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::RollbackTarget;
-use crate::history::skipped;
+use crate::history::passed;
 use crate::planner::{Inputs, about};
 use crate::swarm::{Service, SpecPart, part_differences};
 use crate::text::clean;
@@ -33,8 +33,9 @@ pub(crate) fn check(
         || input.members().any(|member| world.is_unsettled(member))
         || breaks_others(world, service);
     // The present password may be older than the deploys that failed.
-    let skips_deploy =
-        |way: &RollbackTarget| !way.is_previous_spec(service) && skipped(&input.past(service), way).is_some();
+    let skips_deploy = |way: &RollbackTarget| {
+        !way.is_previous_spec(service) && passed(&input.past(service), way).iter().any(|deploy| deploy.may_have_worked)
+    };
     if !is_failed_deploy || way.is_some_and(skips_deploy) {
         old.extend(replaced(present, target));
     }

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::{CandidateSource, EngineCopy, RollbackCandidate, newest_first, revision_list, wants_of};
+use pinnace_core::history::{
+    CandidateSource, EngineCopy, RollbackCandidate, RollbackTarget, newest_first, revision_list, wants_of,
+};
 use pinnace_core::image::registry::tags::{DateReach, ImageRunState, matching, taken};
 use pinnace_core::image::registry::typed_tag::similar_tag;
 use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_apart};
 use pinnace_core::pinning::short_forms::{self, Completed, UnlistedWord, images_of};
 use pinnace_core::pins::{MANIFEST, PinDoc};
-use pinnace_core::reference::{Digest, ImageRef, without_digest};
+use pinnace_core::reference::{Digest, ImageRef, same, without_digest};
 use pinnace_core::swarm::id::ServiceId;
 
 use super::tags::{CoveredServices, TagList};
@@ -65,6 +67,8 @@ pub(super) struct Choices {
     pub typed: Option<Completed>,
     /// The builds of the revisions, by their images.
     pub builds: BTreeMap<String, Build>,
+    /// What a rollback of the one service would go back to.
+    pub target: Option<Box<RollbackTarget>>,
     own_repository: Option<String>,
 }
 
@@ -76,6 +80,8 @@ impl Choices {
         let (repository, filter) = search(typed, covered.runs.first());
         let mut choices =
             Self { tags: covered.tags(cluster, doc, repository.as_ref(), reach), own_repository, ..Self::default() };
+
+        choices.target = covered.rollback_target(cluster);
 
         let mut revisions = Vec::new();
         match &request.purpose {
@@ -89,7 +95,10 @@ impl Choices {
         choices.unfiltered = choices.listed(&revisions, "").len();
         choices.rows = choices.listed(&revisions, filter);
         choices.start = if typed.is_empty() {
-            choices.first_choice(&request.purpose)
+            let is_repair = matches!(request.purpose, ImagePurpose::Rollback { .. })
+                || covered.services.iter().any(|service| cluster.world.state(&service.id).is_trouble());
+            let target = choices.rows.iter().position(|row| is_repair && choices.is_target(row));
+            target.or_else(|| choices.first_choice(&request.purpose))
         } else {
             Some(choices.place_typed(model, &request.target, typed, filter))
         };
@@ -148,7 +157,28 @@ impl Choices {
         rows
     }
 
-    /// A rollback starts on the last revision that worked. Nothing starts on a build that failed.
+    /// Returns whether a row is what a rollback would go back to.
+    pub(super) fn is_target(&self, row: &Choice) -> bool {
+        let Some(target) = &self.target else { return false };
+        let image = &target.editable_fields.image;
+        match &row.source {
+            Source::Revision(revision) => {
+                let is_meant = match (&target.revision, revision.copy.revision()) {
+                    (Some(whole), Some(listed)) => whole.id() == listed.id,
+                    _ => same(&row.image, image),
+                };
+                is_meant && !revision.is_now && !matches!(revision.copy, EngineCopy::Lost(_))
+            }
+            Source::Tag(at) => {
+                let tag = &self.tags.all[*at];
+                matches!(tag.here, None | Some(ImageRunState::Before))
+                    && ImageRef::parse(image).is_ok_and(|image| tag.is(&image))
+            }
+            Source::Keyword | Source::Typed => false,
+        }
+    }
+
+    /// Without a target, a rollback starts on the last revision that worked. Nothing starts on a build that failed.
     fn first_choice(&self, purpose: &ImagePurpose) -> Option<usize> {
         self.rows.iter().position(|row| match &row.source {
             Source::Revision(revision) => {

@@ -4,9 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::diagnosis::cause::way_before_last_deploy;
 use pinnace_core::history::rebuilt::local_name;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
-use pinnace_core::history::{self, evidence, failed_here};
+use pinnace_core::history::{self, RollbackTarget, TargetSearch, evidence, failed_here};
 use pinnace_core::image::registry::tags::{
     self, CandidateInput, CommitTags, Coverage, DateReach, ProposalInput, ProposedImage, TagCandidate,
 };
@@ -106,6 +107,15 @@ impl<'a> CoveredServices<'a> {
             }
         }
         (ran.into_iter().collect(), failed.into_iter().collect())
+    }
+
+    /// Returns what the rollback key would go back to, if there is one service.
+    pub(super) fn rollback_target(&self, cluster: &ClusterState) -> Option<Box<RollbackTarget>> {
+        let [service] = self.services[..] else { return None };
+        match way_before_last_deploy(&cluster.world, &cluster.facts, service) {
+            TargetSearch::Found(target) => Some(target),
+            _ => None,
+        }
     }
 
     /// Returns the images of a list that were rolled back in the services, by their index.

@@ -21,13 +21,13 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::{instruction, statement};
 use pinnace_core::time::age;
+use pinnace_core::timeline::RunVerdict;
 use ratatui::Frame;
 use ratatui::layout::Margin;
 use ratatui::text::Line;
 
 use super::ChooserState;
 use super::choices::{Choice, Choices, Source, other_revision};
-use super::tags::TagList;
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;
@@ -118,7 +118,7 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
         styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
         styled(StyleRole::Dim, built.map(|at| age(model.now.since(at))).unwrap_or_default()),
         styled(StyleRole::Dim, commit.unwrap_or_default()),
-        dotted(here(model, &screen.choices.tags, choice)),
+        dotted(here(model, &screen.choices, choice)),
         check.map(|check| styled(check.role, format!("{} {}", check.sign, check.brief))).unwrap_or_default(),
         styled(StyleRole::Text, difference(choice)),
     ])
@@ -138,7 +138,11 @@ fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String 
 }
 
 /// Says how an image has fared in the services, and whether the version manifest proposes it.
-fn here(model: &Model, tags: &TagList, choice: &Choice) -> Vec<(StyleRole, String)> {
+fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, String)> {
+    let tags = &choices.tags;
+    let target = choices.target.as_ref().filter(|_| choices.is_target(choice));
+    let has_likely_run =
+        target.and_then(|target| target.revision.as_ref()).is_some_and(|it| it.verdict == RunVerdict::Ran);
     let said = |role, text: &str| (role, text.to_owned());
     match &choice.source {
         Source::Typed => vec![said(StyleRole::Dim, "as typed")],
@@ -153,6 +157,8 @@ fn here(model: &Model, tags: &TagList, choice: &Choice) -> Vec<(StyleRole, Strin
                 (false, false) if revision.fared.is_good() => {
                     (StyleRole::Ok, format!("● {}{until}", revision.describe_outcome()))
                 }
+                (false, false) if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
+                (false, false) if target.is_some() => said(StyleRole::Text, "? not known, rollback target"),
                 (false, false) => (StyleRole::Dim, format!("? {}", revision.describe_outcome())),
             }]
         }
@@ -164,6 +170,9 @@ fn here(model: &Model, tags: &TagList, choice: &Choice) -> Vec<(StyleRole, Strin
                 Some(ImageRunState::Now) => said(StyleRole::Accent, "● runs now"),
                 _ if tags.rolled_back.contains_key(at) => said(StyleRole::Warning, "! rolled back"),
                 Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
+                Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
+                None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
+                None if target.is_some() => said(StyleRole::Text, "? previous, rollback target"),
                 Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
                 None => said(StyleRole::Dim, ""),
             };

@@ -226,6 +226,8 @@ pub struct ServiceRow {
     pub loss: ServiceLoss,
     /// True if other services fail because of it.
     pub is_root: bool,
+    /// True if it logs errors for which no other service is blamed.
+    pub has_own_errors: bool,
     /// The image in the spec; for a missing service, the image on which its last change left it.
     pub image: String,
     /// The ports that it publishes, as text.

@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Severity};
 use crate::history::{CandidateSource, RollbackTarget};
-use crate::history::{revision_of, skipped};
+use crate::history::{PassedDeploy, Past, Standing, passed, revision_of};
 use crate::image::registry::FactQuery;
 use crate::plan::Note;
 use crate::plan::Step;
@@ -58,7 +58,13 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         return;
     }
     let past = input.past(service);
-    let Some(deploy) = skipped(&past, way) else { return };
+    let (doubtful, bad): (Vec<_>, Vec<_>) = passed(&past, way).into_iter().partition(|passed| passed.may_have_worked);
+    let reasons = describe_passed(input, &past, service, way, bad.iter().chain(doubtful.iter().skip(1)));
+    if !reasons.is_empty() {
+        let message = format!("this goes back past {}", reasons.join("; and past "));
+        draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
+    }
+    let Some(PassedDeploy { deploy, .. }) = doubtful.first() else { return };
     let has_target_image = is_named(deploy.image, &way.editable_fields.image);
     let name = clean(&apart(deploy.image, &way.editable_fields.image).0);
     let choose =
@@ -74,6 +80,35 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     };
     let message = format!("this goes back past {what}, which may have worked");
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));
+}
+
+/// Names each other image that a rollback passes, with the reason.
+fn describe_passed<'p, 'a: 'p>(
+    input: &Inputs<'_>,
+    past: &Past<'a>,
+    service: &Service,
+    way: &RollbackTarget,
+    passed: impl Iterator<Item = &'p PassedDeploy<'p, 'a>>,
+) -> Vec<String> {
+    let erring = input.world.earlier_erring_tasks(&service.id);
+    let mut named = vec![service.image(), &way.editable_fields.image];
+    let mut all = Vec::new();
+    for PassedDeploy { deploy, standing, .. } in passed {
+        if named.iter().any(|image| is_named(deploy.image, image)) {
+            continue;
+        }
+        named.push(deploy.image);
+        let has_erred = erring.iter().any(|task| past.deploy_of(task).is_some_and(|own| own.at == deploy.at));
+        let why = match standing {
+            _ if has_erred => "kept logging errors",
+            Standing::Failed => "failed here",
+            Standing::RolledBack => "was rolled back",
+            Standing::Unknown => "is not known to have worked",
+            Standing::Worked | Standing::LikelyWorked => "may have worked",
+        };
+        all.push(clean(&format!("{}, which {why}", apart(deploy.image, &way.editable_fields.image).0)));
+    }
+    all
 }
 
 /// Names the later deploy that the last step takes back too, when the operator asked to undo a change.

@@ -98,8 +98,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         draft.wants.extend(past_queries(input.world, input.group, service));
     }
     // If a service logs errors, the logs of the revisions before it show which of them worked.
-    let deployed = running_logs::lately_deployed(input.world, input.members_in(scope));
-    draft.wants.extend(running_logs::queries(input.world, &deployed));
+    draft.wants.extend(running_logs::blame_queries(input.world, input.members_in(scope)));
     let mut dead_ends = Vec::new();
     let mut ways = match to {
         Some(RollbackChoice::Change(change)) => before_change(input, draft, scope, change),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::concerns;
+use pinnace_core::diagnosis::erring::has_own_errors;
 use pinnace_core::diagnosis::running_logs::is_unchecked;
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
@@ -39,6 +40,8 @@ pub(super) struct ListedGroup<'a> {
 pub(super) struct GroupSummary {
     class: Urgency,
     breaks_other_groups: bool,
+    /// True if one of its services logs errors for which no other is blamed.
+    has_own_errors: bool,
     /// The largest loss by one of its services.
     loss: ServiceLoss,
     /// The number of services, missing ones included.
@@ -159,6 +162,10 @@ impl<'a> GroupMembers<'a> {
         GroupSummary {
             class,
             breaks_other_groups: victims.any(|id| !view.world.member_ids(key).contains(id)),
+            has_own_errors: self
+                .services
+                .iter()
+                .any(|member| member.has_concern && has_own_errors(view.world, member.service)),
             loss: if self.missing.is_empty() { loss } else { ServiceLoss::Whole },
             count: self.services.len() + self.missing.len(),
             troubled: loud + self.missing.len(),
@@ -243,7 +250,7 @@ impl<'a> GroupMembers<'a> {
         own.sort_by_key(|row| {
             let is_news =
                 row.state == HealthState::Updating || row.waits_for_operator() || row.summary.explanation.is_some();
-            (!row.is_root, row.loss, !is_news)
+            (!row.is_root, row.loss, !row.has_own_errors, !is_news)
         });
         if view.order != FleetOrder::Trouble {
             own.sort_by_cached_key(|row| {
@@ -265,7 +272,8 @@ impl<'a> ListedGroup<'a> {
 
     /// Returns the group's place among the others: the most urgent first, of those the largest loss, a root before its victims, then by name.
     pub(super) fn place(&self) -> (Urgency, ServiceLoss, bool, &'a str, &'a GroupKey) {
-        (self.summary.class, self.summary.loss, !self.summary.breaks_other_groups, &self.key.name, self.key)
+        let is_blamed = self.summary.breaks_other_groups || self.summary.has_own_errors;
+        (self.summary.class, self.summary.loss, !is_blamed, &self.key.name, self.key)
     }
 
     pub(super) fn members(&self, view: &FleetRowsInput<'a>) -> &GroupMembers<'a> {

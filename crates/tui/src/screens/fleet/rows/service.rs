@@ -1,6 +1,7 @@
 //! The construction of a service's row.
 
 use pinnace_core::diagnosis::cause::causes;
+use pinnace_core::diagnosis::erring::has_own_errors;
 use pinnace_core::history::returned;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::PinDoc;
@@ -28,6 +29,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         state: world.state(&service.id),
         loss: ServiceLoss::of(world, &service.id).min(caused),
         is_root: causes(world).roots.contains_key(&service.id),
+        has_own_errors: has_own_errors(world, service),
         image: clean(service.image()),
         ports: service.describe_ports(world.tasks(&service.id)),
         marks: badges((world, view.facts), service, view.due(group, pins, service).is_some()),
@@ -61,6 +63,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         state: HealthState::Missing,
         loss: ServiceLoss::Whole,
         is_root: false,
+        has_own_errors: false,
         image: summary.image.clone(),
         summary,
         ports: String::new(),

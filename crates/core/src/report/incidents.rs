@@ -1,0 +1,87 @@
+//! The services whose trouble has one cause, with the one step that ends it.
+
+use super::service::ServiceReport;
+use crate::diagnosis::cause::causes;
+use crate::diagnosis::erring::Erring;
+use crate::diagnosis::{NextStep, SuspectKind};
+use crate::history::Together;
+use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
+use crate::text::command::Command;
+use crate::world::World;
+
+#[derive(Clone, Debug)]
+pub struct Incident<'r, 'a> {
+    /// The service that is blamed.
+    pub head: &'r ServiceReport<'a>,
+    /// Those that the same deploy has broken.
+    pub alike: Vec<&'r ServiceReport<'a>>,
+    /// Those that fail because of any of these.
+    pub affected: Vec<&'r ServiceReport<'a>>,
+    pub next: Option<NextStep>,
+}
+
+impl Incident<'_, '_> {
+    fn has(&self, service: &ServiceId) -> bool {
+        let mut all = self.alike.iter().chain(&self.affected).chain([&self.head]);
+        all.any(|report| report.service.id == *service)
+    }
+}
+
+/// Sorts the reports with which something is wrong into incidents, in the order of their heads. A service whose culprit has no such
+/// report is an incident of its own.
+pub fn incidents<'r, 'a>(world: &World, reports: &'r [ServiceReport<'a>]) -> Vec<Incident<'r, 'a>> {
+    let wrong: Vec<&ServiceReport<'a>> = reports.iter().filter(|report| report.is_wrong()).collect();
+    let mut victims = Vec::new();
+    let mut all: Vec<Incident<'r, 'a>> = Vec::new();
+    for &report in &wrong {
+        match culprit(world, report.service).filter(|id| wrong.iter().any(|other| other.service.id == *id)) {
+            Some(culprit) => victims.push((report, culprit)),
+            None => add_blamed(world, &mut all, report),
+        }
+    }
+
+    // A culprit may be a victim itself, and two may blame each other.
+    while !victims.is_empty() {
+        let placed = victims
+            .iter()
+            .enumerate()
+            .find_map(|(at, (_, culprit))| Some((at, all.iter().position(|incident| incident.has(culprit))?)));
+        match placed {
+            Some((at, incident)) => all[incident].affected.push(victims.remove(at).0),
+            None => add_blamed(world, &mut all, victims.remove(0).0),
+        }
+    }
+    all
+}
+
+fn add_blamed<'r, 'a>(world: &World, all: &mut Vec<Incident<'r, 'a>>, report: &'r ServiceReport<'a>) {
+    let Some(incident) = all.iter_mut().find(|incident| share_a_deploy(world, incident.head, report)) else {
+        all.push(Incident { head: report, alike: Vec::new(), affected: Vec::new(), next: report.next.clone() });
+        return;
+    };
+    incident.alike.push(report);
+    let command = Command::rollback(&GroupKey::of(report.service).to_string());
+    incident.next = Some(NextStep { text: "roll them back".to_owned(), command: Some(command) });
+}
+
+/// Returns the other service that is blamed for the crashes or the errors of one.
+fn culprit(world: &World, service: &Service) -> Option<ServiceId> {
+    let root = causes(world).roots.iter().find(|(_, root)| root.victims.contains(&service.id));
+    root.map(|(id, _)| id.clone()).or_else(|| Some(Erring::of(world, service)?.server()?.id.clone()))
+}
+
+fn share_a_deploy(world: &World, one: &ServiceReport<'_>, other: &ServiceReport<'_>) -> bool {
+    let group = GroupKey::of(one.service);
+    group.kind == GroupKind::Stack
+        && blames_own_deploy(one)
+        && blames_own_deploy(other)
+        && group == GroupKey::of(other.service)
+        && Together::of_services(world, one.service, other.service) == Together::Certainly
+}
+
+fn blames_own_deploy(report: &ServiceReport<'_>) -> bool {
+    let command = report.next.as_ref().and_then(|next| next.command.as_ref());
+    let mut suspects = report.diagnosis.iter().filter(|_| report.fails()).flat_map(|diagnosis| &diagnosis.suspects);
+    matches!(command, Some(Command::Rollback(name, _)) if *name == report.service.name)
+        && suspects.next().is_none_or(|first| first.kind == SuspectKind::Deploy)
+}

@@ -1,0 +1,138 @@
+//! Verbs, handover, chooser and plans give one answer.
+
+use super::erring::{DEFECT, DOCS, JOB};
+use super::*;
+use crate::scripts::keys::Desk;
+
+async fn rolled_back_by(operator: &Operator, target: &str) -> Vec<String> {
+    let plan = operator.run(&["rollback", target, "--dry-run"]).await;
+    let rows = plan.out.lines().filter_map(|line| line.strip_prefix("  ~ ")?.split(" · ").next());
+    rows.flat_map(|names| names.split(", ")).map(str::to_owned).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_rollback_of_a_stack_takes_what_is_blamed_for_errors_however_late() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.release(ALSO_GOOD, DEFECT, None);
+    pass(180).await;
+    incident.deploy(API, GOOD);
+    let operator = incident.swarm.at("node-1");
+    for late in [120, 3600] {
+        pass(late).await;
+        assert!(incident.advice().await[1].starts_with("pinnace rollback shop_docs"));
+        assert_eq!(rolled_back_by(&operator, "shop").await, [DOCS], "after {late} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hotfix_that_did_not_help_clears_no_deploy() {
+    let mut incident = Incident::after_release(JOB, 600).await;
+    incident.release(ALSO_GOOD, DEFECT, None);
+    pass(120).await;
+    incident.release(DEAF, DEFECT, None);
+    pass(120).await;
+    let [cause, _] = incident.advice().await;
+    assert!(cause.starts_with("likely: its own deploy from 1.0.1 to 1.0.2"), "{cause}");
+    let said = incident.follow_advice().await.exit(0);
+    assert!(said.has("goes back past 1.0.2, which kept logging errors"), "{said:#?}");
+    assert_eq!(incident.advice().await, ["", ""]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_of_a_neighbour_is_possible_only_just_before_the_errors() {
+    for (before, is_named) in [(10, true), (500, false)] {
+        let mut incident = Incident::of(SHOP);
+        incident.release(GOOD, JOB, Some((900, DEFECT)));
+        pass(900 - before).await;
+        incident.deploy(API, GOOD);
+        pass(before + 120).await;
+        let [cause, command] = incident.advice().await;
+        assert_eq!(cause.starts_with("not known. Possibly shop_api"), is_named, "{cause}");
+        assert!(command.starts_with("pinnace logs"), "{command}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_bad_deploy_is_one_incident_with_one_step() {
+    let mut incident = Incident::of(SHOP);
+    let broken = [DOCS, "shop_files", WORKER];
+    for service in broken {
+        incident.deploy(service, CRASHING);
+    }
+    pass(40).await;
+    let operator = incident.swarm.at("node-1");
+    for (verb, times) in [("status", 1), ("why", 3), ("report", 1)] {
+        let said = operator.run(&[verb, "shop"]).await;
+        let counts = ["pinnace rollback", "pinnace rollback stack/shop"].map(|step| said.out.matches(step).count());
+        assert_eq!(counts, [times; 2], "{said:#?}");
+    }
+    assert_eq!(rolled_back_by(&operator, "stack/shop").await, broken);
+
+    let said = operator.run(&["rollback", "stack/shop"]).await.exit(0);
+    assert!(!said.has("one at a time"), "{said:#?}");
+    let handover = operator.run(&["report", "shop"]).await;
+    assert!(handover.has(&format!("instead of {CRASHING}")), "{handover:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn victims_stand_below_the_service_that_is_blamed() {
+    let incident = Incident::deaf_redis().await;
+    let operator = incident.swarm.at("node-1");
+    for verb in ["status", "report"] {
+        let said = operator.run(&[verb]).await;
+        assert!(said.out.matches("pinnace rollback").count() == 1 && said.has("affects"), "{said:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn both_lists_of_images_start_on_the_target() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy(DOCS, CRASHING);
+    pass(600).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    desk.wait("the target", 30, |text| text.contains("back to 1.0.0")).await;
+    for key in ["I", "B"] {
+        desk.press(key);
+        let is_chosen = |line: &str| line.contains("▌1.0.0") && line.contains(['●', '?']);
+        desk.wait("the cursor on it", 30, |text| text.lines().any(is_chosen)).await;
+        desk.press("esc");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_service_whose_errors_are_its_own_is_listed_first() {
+    let mut incident = Incident::after_release(r#"10.0.1.4 - - "POST /checkout HTTP/1.1" 200 30"#, 600).await;
+    incident.release(ALSO_GOOD, r#"10.0.1.4 - - "POST /checkout HTTP/1.1" 500 30"#, None);
+    let passed_on = r#"SIM_LOGS=10.0.1.4 - - "POST /api/checkout HTTP/1.1" 502 30"#;
+    incident.edit_container(API, &json!({ "Env": [passed_on, "DOCS_URL=http://docs"] }));
+    pass(60).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    desk.wait("the blame", 30, |text| text.contains("because of shop_docs")).await;
+    let text = desk.text();
+    assert!(text.find("! docs").zip(text.find("! api")).is_some_and(|(docs, api)| docs < api), "{text}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_that_was_taken_back_is_blamed_with_its_variable_after_many_crashes() {
+    let mut incident = Incident::of(SHOP);
+    let (_, image) = incident.swarm.image(&format!("app:{GOOD}"));
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["releases", "enable"]).await.exit(0);
+    incident.edit_container(DOCS, &json!({ "Image": image, "Env": ["SIM_BEHAVIOUR=exit:1"] }));
+    pass(120).await;
+    operator.run(&["rollback", DOCS, "--ack"]).await.exit(0);
+    let found = diagnosis_in(&operator.run(&["why", DOCS, "--json"]).await, DOCS);
+    assert!(found["suspects"][0]["text"].as_str().unwrap().contains("SIM_BEHAVIOUR"), "{found}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stack_is_stopped_and_started_by_its_name() {
+    let incident = Incident::of(SHOP);
+    let operator = incident.swarm.at("node-1");
+    for (count, running) in [("blog=0", [0, 0]), ("blog=start", [1, 3])] {
+        operator.run(&["scale", count, "--ack"]).await.exit(0);
+        let status = operator.run(&["status", "blog", "--json"]).await.json();
+        assert_eq!([0, 1].map(|at| status["services"][at]["running"].as_u64().unwrap()), running);
+    }
+    operator.run(&["scale", "blog=2"]).await.exit(2);
+}
