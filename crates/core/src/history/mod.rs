@@ -1,81 +1,59 @@
 //! What happened to services and nodes. `past` lists the deploys of a service, and `evidence` says how each fared. The rollback's
 //! target, its candidates and the diagnosis read that list.
 
-mod before_last_deploy;
-mod candidate_source;
-mod candidates;
-mod docker_rollback;
-pub mod drift;
-mod earlier_fields;
-mod earlier_orders;
+mod divergence;
 mod edit_description;
-mod entries;
-mod episodes;
+mod events;
 mod evidence;
-pub mod external_deploy_detection;
-mod external_event_detection;
-mod health_watch;
-mod image_cache;
-mod needed_images;
-mod node_condition;
-mod part_names;
+mod images;
 mod past;
-mod past_queries;
-mod pins_in_force;
-pub mod rebuilt;
-pub mod recording;
 pub mod releases;
-mod remembered_events;
-pub mod returned;
-mod revision;
-mod revision_list;
-mod revisions;
-mod rewrites;
-mod rollback_target;
-mod service_update;
-mod stack_deploy;
-mod standing;
-mod target;
+mod targets;
 
-pub(crate) use before_last_deploy::{before_last_deploy, before_last_edit, widen_to_last_deploy};
-pub use candidate_source::CandidateSource;
-pub use candidates::{
-    EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, images_had, known,
-    queries, wants_of,
-};
-pub use docker_rollback::DockerRollback;
-pub(crate) use docker_rollback::has_forgotten_rollout;
-pub(crate) use earlier_fields::{fields_before, redone};
-pub(crate) use earlier_orders::earlier_orders;
+pub use divergence::pins_in_force::in_force;
+pub(crate) use divergence::pins_in_force::pinned_by;
+pub use divergence::{drift, returned};
 pub(crate) use edit_description::describe_edits;
 pub use edit_description::field_word;
 pub(crate) use edit_description::{changed_amounts, edit_word, part_words};
-pub use entries::{HistoryEntry, history_entries, incident_entries, since};
-pub use episodes::{Episode, episodes};
+pub use events::entries::{HistoryEntry, history_entries, incident_entries, since};
+pub use events::episodes::{Episode, episodes};
+pub(crate) use events::external_event_detection::{EventSearch, search_events};
+pub use events::external_event_detection::{external_event_queries, external_events};
+pub use events::health_watch::HealthWatch;
+pub use events::node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
+pub(crate) use events::service_update::{MAYBE_CONTROL_PLANE, likely_client};
+pub use events::{external_deploy_detection, recording};
+pub use evidence::revisions::{RevisionChange, changed_since_good, offered, revisions};
+pub(crate) use evidence::revisions::{has_own_trouble, is_failing, last_good, only_in_previous_spec, revision_of};
 pub(crate) use evidence::{Outages, claimed_by, is_known_beside_journal, last_healthy, ran_here};
 pub use evidence::{Reversal, RolledBack, evidence, failed_here};
-pub(crate) use external_event_detection::{EventSearch, search_events};
-pub use external_event_detection::{external_event_queries, external_events};
-pub use health_watch::HealthWatch;
-pub use image_cache::describe;
-pub(crate) use image_cache::{ImagePlaces, describe_nodes, landings, nodes_by_text, nodes_that_ran};
-pub use needed_images::{NeededImage, needed_image_queries, needed_images};
-pub use node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
-pub use part_names::NamedPart;
+pub use images::image_cache::describe;
+pub(crate) use images::image_cache::{ImagePlaces, describe_nodes, landings, nodes_by_text, nodes_that_ran};
+pub use images::rebuilt;
+pub use past::candidate_source::CandidateSource;
+pub use past::docker_rollback::DockerRollback;
+pub(crate) use past::docker_rollback::has_forgotten_rollout;
+pub(crate) use past::earlier_fields::{fields_before, redone};
+pub use past::queries::CHANGES;
+pub(crate) use past::queries::{past_queries, unread};
+pub use past::revision::Revision;
+pub(crate) use past::revision::is_revision_id;
 pub(crate) use past::{Deploy, Past, last_deploy};
-pub use past_queries::CHANGES;
-pub(crate) use past_queries::{past_queries, unread};
-pub use pins_in_force::in_force;
-pub(crate) use pins_in_force::pinned_by;
-pub use revision::Revision;
-pub(crate) use revision::is_revision_id;
-pub use revision_list::{newest_first, offers_parts, revision_list};
-pub use revisions::{RevisionChange, changed_since_good, offered, revisions};
-pub(crate) use revisions::{has_own_trouble, is_failing, last_good, only_in_previous_spec, revision_of};
-pub(crate) use rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};
-pub use rollback_target::RollbackTarget;
-pub(crate) use service_update::{MAYBE_CONTROL_PLANE, likely_client};
-pub(crate) use stack_deploy::{StackDeploy, Together};
-pub(crate) use standing::{PassedDeploy, Standing, passed};
-pub use target::{TargetSearch, undoes_rollback};
-pub(crate) use target::{before_last_change, default_target, earlier_image, is_mended_by_docker, last_resort};
+pub(crate) use targets::before_last_deploy::{before_last_deploy, before_last_edit, widen_to_last_deploy};
+pub use targets::candidates::{
+    EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, images_had, known,
+    queries, wants_of,
+};
+pub use targets::default::{TargetSearch, undoes_rollback};
+pub(crate) use targets::default::{
+    before_last_change, default_target, earlier_image, is_mended_by_docker, last_resort,
+};
+pub(crate) use targets::earlier_orders::earlier_orders;
+pub use targets::needed_images::{NeededImage, needed_image_queries, needed_images};
+pub use targets::part_names::NamedPart;
+pub use targets::revision_list::{newest_first, offers_parts, revision_list};
+pub(crate) use targets::rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};
+pub use targets::rollback_target::RollbackTarget;
+pub(crate) use targets::stack_deploy::{StackDeploy, Together};
+pub(crate) use targets::standing::{PassedDeploy, Standing, passed};

@@ -3,6 +3,7 @@
 mod journal;
 mod outages;
 mod provenance;
+pub(super) mod revisions;
 mod rolled_back;
 
 pub(crate) use outages::Outages;
@@ -10,7 +11,7 @@ pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};
 
 use super::CandidateSource;
-use super::past::{Deploy, Past, Template};
+use crate::history::past::{Deploy, Past, Template};
 use crate::reference::same;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, UpdateState};
 use crate::timeline::limits::SETTLED;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::evidence;
 use crate::change::ChangeState;
-use crate::history::docker_rollback::DockerRollback;
+use crate::history::past::docker_rollback::DockerRollback;
 use crate::history::unread;
 use crate::image::registry::FactQuery;
 use crate::journal::ServiceChange;

@@ -1,9 +1,14 @@
 //! The past of a service: one list of its deploys, from the journal, Docker's events, this machine's log, the previous spec, tasks,
 //! recordings and releases. It says what happened; how a deploy fared is for `evidence` to say.
 
+pub(super) mod candidate_source;
 mod copies;
 mod deploy;
+pub(super) mod docker_rollback;
+pub(super) mod earlier_fields;
 mod order;
+pub(super) mod queries;
+pub(super) mod revision;
 mod signs;
 #[cfg(test)]
 pub(super) mod tests;
@@ -14,11 +19,10 @@ pub(super) use deploy::{Source, Template, Trace};
 pub(super) use order::ROUNDING;
 use signs::Signs;
 
-use super::earlier_fields::{fields_after, fields_before};
-use super::{CandidateSource, Revision, RollbackTarget};
+use super::Revision;
 use crate::journal::GroupHistory;
 use crate::reference::same;
-use crate::swarm::{ChangeId, GroupKey, PartKey, Service, Task, with_image};
+use crate::swarm::{ChangeId, GroupKey, PartKey, Service, Task};
 use crate::world::World;
 
 pub(crate) struct Past<'a> {
@@ -108,40 +112,6 @@ impl<'a> Past<'a> {
             }
         }
         all
-    }
-
-    /// Returns the target that restores the image of a deploy alone, from the source that says most about it.
-    pub(crate) fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
-        let service = self.service;
-        let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));
-        let best = with_it.flat_map(|other| &other.sources).min_by_key(|source| source.rank());
-        let (fields, source) = match best {
-            Some(Source::Before(change)) => (
-                fields_before(self.history(), service, change),
-                CandidateSource::Change(change.entry.ticket.change.clone()),
-            ),
-            Some(Source::After(change)) => (
-                fields_after(self.history(), service, change),
-                CandidateSource::Change(change.entry.ticket.change.clone()),
-            ),
-            Some(Source::Recorded(seen)) => (seen.editable_fields.clone(), CandidateSource::Seen(seen.by.clone())),
-            Some(Source::PreviousSpec) if let Some(previous) = &service.previous => {
-                (previous.clone(), CandidateSource::EnginePrevious)
-            }
-            Some(Source::Task(task)) => ((*task.editable_fields).clone(), CandidateSource::OldTask),
-            Some(Source::Release(release, spec)) => {
-                (spec.editable_fields.clone(), CandidateSource::Release(release.number))
-            }
-            Some(Source::Spec) => (service.editable_fields.clone(), CandidateSource::Now),
-            Some(Source::LocalLog) => {
-                (with_image(&service.editable_fields, deploy.image, None), CandidateSource::Seen("this machine".into()))
-            }
-            _ => (
-                with_image(&service.editable_fields, deploy.image, None),
-                CandidateSource::Seen("Docker's events".into()),
-            ),
-        };
-        RollbackTarget::of_image(fields, source, deploy.until)
     }
 
     /// Returns whether the last deploy took something back, whoever made it.

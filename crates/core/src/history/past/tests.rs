@@ -1,7 +1,7 @@
 //! The order of deploys, and the stories that the rules over it are tested with too.
 
 use super::*;
-use crate::history::candidates::tests::{HistorySample, at, pinned};
+use crate::history::targets::candidates::tests::{HistorySample, at, pinned};
 use crate::plan::{PlanKind, StepState};
 use crate::reference::without_digest;
 use crate::sample;

@@ -1,6 +1,6 @@
 //! The names by which an operator takes a part of a rollback, or leaves it out.
 
-use super::field_word;
+use crate::history::field_word;
 use crate::swarm::PartKey;
 
 /// A part of one service.

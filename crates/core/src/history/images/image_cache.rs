@@ -274,7 +274,7 @@ mod tests {
 
     #[test]
     fn a_record_tells_the_node_of_what_can_be_in_one_place_only() {
-        use crate::history::candidates::tests::{HistorySample, pinned};
+        use crate::history::targets::candidates::tests::{HistorySample, pinned};
         for (constraint, ran) in [("node.hostname==a", vec!["a".to_owned()]), ("node.role==manager", vec![])] {
             let mut tale = HistorySample::of("r/web:0");
             tale.service.constraints = vec![constraint.to_owned()];

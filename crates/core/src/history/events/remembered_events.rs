@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::past::{Deploy, Past, ROUNDING, Trace};
-use super::past_queries::task_query;
-use super::rewrites::is_by_deploy;
 use super::service_update::ServiceUpdate;
+use crate::history::past::queries::task_query;
+use crate::history::past::{Deploy, Past, ROUNDING, Trace};
+use crate::history::targets::rewrites::is_by_deploy;
 use crate::image::registry::FactQuery;
 use crate::journal::{ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction};
 use crate::swarm::{GroupKey, GroupKind, REPLICAS, ServiceId, SpecDifference, member_of};

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use super::evidence::of_revision;
-use super::past::{Deploy, Past, Source, Template};
+use crate::history::evidence::of_revision;
+use crate::history::past::{Deploy, Past, Source, Template};
 use crate::history::{CandidateSource, DockerRollback, Revision};
 use crate::reference::same;
 use crate::swarm::{HealthState, Service};
@@ -27,7 +27,7 @@ pub fn revisions(world: &World, service: &Service) -> Vec<Revision> {
     revisions_in(&Past::of(world, service))
 }
 
-pub(super) fn revisions_in(past: &Past<'_>) -> Vec<Revision> {
+pub(in crate::history) fn revisions_in(past: &Past<'_>) -> Vec<Revision> {
     let mut order: Vec<usize> = (0..past.copies.len()).collect();
     order.sort_by_key(|at| {
         past.deploys.iter().position(|deploy| deploy.template == Template::Copy(*at)).unwrap_or(usize::MAX)
@@ -67,7 +67,7 @@ fn judged(past: &Past<'_>, copies: &[usize]) -> Vec<Revision> {
 }
 
 /// Returns the previous spec if only its labels differ. It has no tasks of its own, so the revisions of the service do not list it.
-pub(super) fn before_relabelling(service: &Service, present: &Revision) -> Option<Revision> {
+pub(in crate::history) fn before_relabelling(service: &Service, present: &Revision) -> Option<Revision> {
     let specs = service.compared.as_ref()?;
     service.is_relabelled().then(|| Revision {
         outer: Some(specs.previous.outer.clone()),

@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use super::past::Past;
-use super::revision::{ID_DIGITS, ID_PREFIX};
-use super::revisions::revisions_in;
+use crate::history::evidence::revisions::revisions_in;
+use crate::history::past::Past;
+use crate::history::past::revision::{ID_DIGITS, ID_PREFIX};
 use crate::history::{
     CandidateSource, EngineCopy, ImageRunOutcome, ListedRevision, Revision, RollbackCandidate, earlier, offered,
     revisions,

@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::remembered_events;
-use super::rewrites::is_by_deploy;
 use super::service_update::ServiceUpdate;
 use crate::change::ChangeRecord;
+use crate::history::targets::rewrites::is_by_deploy;
 use crate::image::registry::FactQuery;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction,
@@ -263,7 +263,7 @@ mod tests {
     use crate::swarm::{Role, UpdateState, UpdateStatus};
     use crate::world::Observation;
 
-    pub(super) fn ago(seconds: i64) -> Time {
+    pub(in crate::history) fn ago(seconds: i64) -> Time {
         Time(sample::NOW.0 - seconds * 1000)
     }
 
@@ -277,7 +277,7 @@ mod tests {
         }
     }
 
-    pub(super) fn world(service: Service) -> World {
+    pub(in crate::history) fn world(service: Service) -> World {
         let mut world = World::default();
         world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
         world.apply(Observation::Services(vec![service]), sample::NOW);

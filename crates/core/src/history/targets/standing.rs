@@ -1,9 +1,9 @@
 //! The two rules over the past of a service: which deploy is the last that worked, and which a rollback must not skip unasked.
 
-use super::RollbackTarget;
-use super::evidence::of_image;
-use super::past::{Deploy, Past, Template};
-use super::revisions::{has_own_trouble, revision_of};
+use crate::history::RollbackTarget;
+use crate::history::evidence::of_image;
+use crate::history::evidence::revisions::{has_own_trouble, revision_of};
+use crate::history::past::{Deploy, Past, Template};
 use crate::plan::StepState;
 use crate::reference::is_named;
 use crate::swarm::UpdateState;
@@ -22,7 +22,7 @@ pub(crate) enum Standing {
 
 impl Standing {
     /// Judges the image of a deploy, with whatever templates it had.
-    pub(super) fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
+    pub(in crate::history) fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
         if let Some(rollback) = past.rollback_of(deploy) {
             // A change that failed may have taken it back for the sake of another service.
             if !rollback.is_of_undone_change() || !has_own_trouble(past.world, past.service) {

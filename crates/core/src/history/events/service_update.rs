@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::drift::{DriftAuthor, likely_author};
+use crate::history::divergence::drift::{DriftAuthor, likely_author};
 use crate::image::registry::FactQuery;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, GroupHistory, KnownEvents, ServiceAction,
@@ -23,7 +23,7 @@ use crate::world::World;
 pub(super) struct ServiceUpdate<'a> {
     group: &'a GroupKey,
     service_id: &'a ServiceId,
-    pub(super) when: EventTime,
+    pub(in crate::history) when: EventTime,
     edit: UpdateEdit<'a>,
     /// The revision of the spec that it led to, if that is known.
     revision: Option<u64>,
@@ -43,7 +43,7 @@ enum UpdateEdit<'a> {
 
 impl<'a> ServiceUpdate<'a> {
     /// Returns the last update of a service, whoever made it; `seen` is its time if it was seen to happen.
-    pub(super) fn last(group: &'a GroupKey, service: &'a Service, seen: Option<Time>) -> Option<Self> {
+    pub(in crate::history) fn last(group: &'a GroupKey, service: &'a Service, seen: Option<Time>) -> Option<Self> {
         let update = service.update.as_ref();
         let to = service.image();
         let (at, is_seen_time, edit) = if service.is_rolled_back_by_engine() {
@@ -71,7 +71,7 @@ impl<'a> ServiceUpdate<'a> {
     }
 
     /// Returns the update that an event is about; `None` for all other events.
-    pub(super) fn of(event: &'a ExternalEvent) -> Option<Self> {
+    pub(in crate::history) fn of(event: &'a ExternalEvent) -> Option<Self> {
         let edit = match &event.what {
             ExternalEventKind::Deployed { from, to, .. } => UpdateEdit::Image { from, to },
             ExternalEventKind::EngineRolledBack { to, .. } => UpdateEdit::EngineRollback { to },
@@ -94,7 +94,7 @@ impl<'a> ServiceUpdate<'a> {
     }
 
     /// Returns whether an event about the same update is known.
-    pub(super) fn is_known(&self, known: &KnownEvents<'_>) -> bool {
+    pub(in crate::history) fn is_known(&self, known: &KnownEvents<'_>) -> bool {
         let aspect =
             if matches!(self.edit, UpdateEdit::Others { .. }) { EventAspect::Spec } else { EventAspect::Image };
         let last = known.newest(aspect, self.service_id).and_then(ServiceUpdate::of);
@@ -106,7 +106,7 @@ impl<'a> ServiceUpdate<'a> {
     }
 
     /// Returns the event that tells of the update of this service.
-    pub(super) fn event(&self, service: &Service) -> ExternalEvent {
+    pub(in crate::history) fn event(&self, service: &Service) -> ExternalEvent {
         let (group, service_id, name) = (self.group.clone(), service.id.clone(), service.name.clone());
         let (member, image) = (member_of(service), service.image().to_owned());
         let (by, what) = match self.edit {
@@ -162,7 +162,7 @@ impl<'a> ServiceUpdate<'a> {
     }
 
     /// Returns the query for the record that must be read before it is known who made the update.
-    pub(super) fn query(&self, world: &World) -> Option<FactQuery> {
+    pub(in crate::history) fn query(&self, world: &World) -> Option<FactQuery> {
         match self.author(world, WRITE_TOLERANCE) {
             UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
             _ => None,

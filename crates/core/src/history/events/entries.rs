@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::edit_description::{action_word, describe_edit, describe_edits};
 use super::external_event_detection::is_explained;
+use crate::history::edit_description::{action_word, describe_edit, describe_edits};
 use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,

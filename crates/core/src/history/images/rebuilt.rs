@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::unread;
+use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts, LocalImage, is_answered};
 use crate::journal::ServiceChange;
 use crate::plan::Rebuilt;
@@ -91,7 +91,7 @@ pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
 }
 
 /// Returns whether a change has left a service on the id of a build.
-pub(super) fn gave_id(change: &ServiceChange<'_>, service: &Service) -> bool {
+pub(in crate::history) fn gave_id(change: &ServiceChange<'_>, service: &Service) -> bool {
     has_id(service) && (change.image.to.image == service.image() || change.image.replaced_id() == Some(service.image()))
 }
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::earlier_fields::fields_after;
-use super::past::Past;
-use super::{in_force, rebuilt, unread};
+use crate::history::past::Past;
+use crate::history::past::earlier_fields::fields_after;
+use crate::history::{in_force, rebuilt, unread};
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ServiceChange};
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
@@ -170,7 +170,7 @@ fn bare(image: &str) -> Option<(String, String, Option<String>)> {
 }
 
 /// Returns the likely author of a service's last update, if pinnace did not make it.
-pub(super) fn likely_author(service: &Service) -> DriftAuthor {
+pub(in crate::history) fn likely_author(service: &Service) -> DriftAuthor {
     match service.rollback() {
         Some(RollbackOrigin::Engine) => DriftAuthor::Engine,
         Some(RollbackOrigin::Client) => DriftAuthor::ServiceRollback,
@@ -183,7 +183,7 @@ pub(super) fn likely_author(service: &Service) -> DriftAuthor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::candidates::tests::{HistorySample, at, pinned};
+    use crate::history::targets::candidates::tests::{HistorySample, at, pinned};
     use crate::journal::ChangeTicket;
     use crate::pins::read;
     use crate::sample;

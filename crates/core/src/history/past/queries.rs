@@ -22,12 +22,12 @@ pub(crate) fn past_queries(world: &World, group: &GroupKey, service: &Service) -
     wants
 }
 
-pub(super) fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
+pub(in crate::history) fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
     (!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
 }
 
 /// Returns the queries for the sources that matter only if journal, tasks and previous spec leave a doubt.
-pub(super) fn further_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
+pub(in crate::history) fn further_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::from_iter(world.release_query(group));
     if !world.history(group).knows_sightings() {
         wants.insert(FactQuery::ExternalDeploys(group.clone()));

@@ -54,7 +54,7 @@ impl<'a> DockerRollback<'a> {
         Some(found)
     }
 
-    pub(super) fn took_out(&self, revision: &Revision) -> bool {
+    pub(in crate::history) fn took_out(&self, revision: &Revision) -> bool {
         if let Some(task) = self.task {
             return revision.is_of(task);
         }

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::past::{Deploy, Past, RollbackBy};
 use crate::change::ChangeState;
+use crate::history::past::{Deploy, Past, RollbackBy};
 use crate::image::registry::FactQuery;
 use crate::journal::ChangeEntry;
 use crate::plan::{Step, StepState};

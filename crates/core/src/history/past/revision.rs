@@ -16,9 +16,9 @@ use crate::time::Time;
 use crate::timeline::RunVerdict;
 
 /// What the id of a revision starts with, so that it is not taken for a tag or a change.
-pub(super) const ID_PREFIX: &str = "rev-";
+pub(in crate::history) const ID_PREFIX: &str = "rev-";
 /// The number of hexadecimal digits in the id of a revision.
-pub(super) const ID_DIGITS: usize = 8;
+pub(in crate::history) const ID_DIGITS: usize = 8;
 
 /// Returns whether a text has the form of a revision's id.
 pub(crate) fn is_revision_id(text: &str) -> bool {
@@ -37,7 +37,7 @@ pub struct Revision {
     pub verdict: RunVerdict,
     pub(crate) is_proven: bool,
     /// Set if a node could not get its image after its last run.
-    pub(super) lacked_image: bool,
+    pub(in crate::history) lacked_image: bool,
     /// Set if the last update was a rollback by Docker that took it out.
     pub(crate) is_rolled_back: bool,
     /// The time at which the service last had it.
@@ -50,11 +50,11 @@ pub struct Revision {
     /// The number of its tasks that run.
     pub(crate) running: usize,
     /// Unset if only slots that no longer take tasks have it, such as that of a drained node: it may be months old.
-    pub(super) is_recent: bool,
+    pub(in crate::history) is_recent: bool,
 }
 
 impl Revision {
-    pub(super) fn new(
+    pub(in crate::history) fn new(
         editable_fields: &EditableFields,
         source: CandidateSource,
         template: &Arc<TemplateParts>,
@@ -142,12 +142,12 @@ impl Revision {
     }
 
     /// Returns whether a console or `pinnace record` observed this revision.
-    pub(super) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
+    pub(in crate::history) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
         seen.template.as_ref() == Some(&self.text) && same(&seen.editable_fields.image, &self.editable_fields.image)
     }
 
     /// Returns whether a spec has this revision, as far as its ports are known.
-    pub(super) fn is_in(&self, spec: &SpecOutline) -> bool {
+    pub(in crate::history) fn is_in(&self, spec: &SpecOutline) -> bool {
         fn ports(outer: &OuterParts) -> Option<&SpecPart> {
             outer.parts.iter().find(|part| part.key.path == PORTS)
         }
@@ -156,7 +156,7 @@ impl Revision {
             && self.outer.as_ref().is_none_or(|outer| ports(outer) == ports(&spec.content.outer))
     }
 
-    pub(super) fn is_of(&self, task: &Task) -> bool {
+    pub(in crate::history) fn is_of(&self, task: &Task) -> bool {
         let has_parts = || task.parts.as_ref().is_some_and(|template| template.parts == self.template.parts);
         (task.image == self.editable_fields.image || same(&task.image, &self.editable_fields.image))
             && (task.rest.as_deref() == Some(&self.text) || has_parts())

@@ -10,7 +10,11 @@ pub(crate) fn fields_before(history: &GroupHistory, service: &Service, change: &
     undone(&without_later_changes(history, service, change), &change.image.edits, &change.image.from.image)
 }
 
-pub(super) fn fields_after(history: &GroupHistory, service: &Service, change: &ServiceChange<'_>) -> EditableFields {
+pub(in crate::history) fn fields_after(
+    history: &GroupHistory,
+    service: &Service,
+    change: &ServiceChange<'_>,
+) -> EditableFields {
     redone(&without_later_changes(history, service, change), &change.image.edits, &change.image.to.image)
 }
 
@@ -25,7 +29,7 @@ fn without_later_changes(history: &GroupHistory, service: &Service, change: &Ser
 }
 
 /// Returns the fields with a step's edits reverted.
-pub(super) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
+pub(in crate::history) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
     edited(now, edits, image, |edit| if edit.kept { edit.after.as_ref() } else { edit.before.as_ref() })
 }
 

@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use super::earlier_fields::fields_before;
-use super::evidence::{evidence, of_image};
-use super::past::{Deploy, Past, RollbackBy};
-use super::past_queries::{further_queries, task_query};
-use super::revisions::{has_own_trouble, is_failing, last_good, revisions_in};
 use super::rewrites::before_rewrite;
 use super::standing::{Standing, last_that_worked};
-use super::{CandidateSource, Revision, RollbackTarget};
+use crate::history::evidence::revisions::{has_own_trouble, is_failing, last_good, revisions_in};
+use crate::history::evidence::{evidence, of_image};
+use crate::history::past::earlier_fields::fields_before;
+use crate::history::past::queries::{further_queries, task_query};
+use crate::history::past::{Deploy, Past, RollbackBy};
+use crate::history::{CandidateSource, Revision, RollbackTarget};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{GroupHistory, ServiceChange};
 use crate::plan::StepState;
@@ -337,7 +337,7 @@ pub fn undoes_rollback(world: &World, service: &Service, image: &str) -> bool {
 mod tests {
     use super::*;
     use crate::diagnosis::cause::way_back;
-    use crate::history::candidates::tests::{HistorySample, at, pinned};
+    use crate::history::targets::candidates::tests::{HistorySample, at, pinned};
     use crate::history::{external_events, known};
     use crate::image::registry::{Fact, FactSource, ResolvedImage};
     use crate::sample;

@@ -1,10 +1,12 @@
 //! What a service goes back to.
 
+use crate::history::past::earlier_fields::{fields_after, fields_before};
+use crate::history::past::{Deploy, Past, Source};
 use crate::history::{CandidateSource, Revision, is_revision_id};
 use crate::journal::GroupHistory;
 use crate::plan::RollbackChoice;
-use crate::reference::{apart, is_named};
-use crate::swarm::{ChangeId, EditableFields, Service};
+use crate::reference::{apart, is_named, same};
+use crate::swarm::{ChangeId, EditableFields, Service, with_image};
 use crate::text::clean;
 use crate::time::Time;
 
@@ -48,6 +50,42 @@ impl RollbackTarget {
     /// Creates a target that restores an image alone, and undoes no change.
     pub(crate) fn of_image(editable_fields: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
         Self { editable_fields, source, undoes: None, at, revision: None }
+    }
+}
+
+impl Past<'_> {
+    /// Returns the target that restores the image of a deploy alone, from the source that says most about it.
+    pub(crate) fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
+        let service = self.service;
+        let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));
+        let best = with_it.flat_map(|other| &other.sources).min_by_key(|source| source.rank());
+        let (fields, source) = match best {
+            Some(Source::Before(change)) => (
+                fields_before(self.history(), service, change),
+                CandidateSource::Change(change.entry.ticket.change.clone()),
+            ),
+            Some(Source::After(change)) => (
+                fields_after(self.history(), service, change),
+                CandidateSource::Change(change.entry.ticket.change.clone()),
+            ),
+            Some(Source::Recorded(seen)) => (seen.editable_fields.clone(), CandidateSource::Seen(seen.by.clone())),
+            Some(Source::PreviousSpec) if let Some(previous) = &service.previous => {
+                (previous.clone(), CandidateSource::EnginePrevious)
+            }
+            Some(Source::Task(task)) => ((*task.editable_fields).clone(), CandidateSource::OldTask),
+            Some(Source::Release(release, spec)) => {
+                (spec.editable_fields.clone(), CandidateSource::Release(release.number))
+            }
+            Some(Source::Spec) => (service.editable_fields.clone(), CandidateSource::Now),
+            Some(Source::LocalLog) => {
+                (with_image(&service.editable_fields, deploy.image, None), CandidateSource::Seen("this machine".into()))
+            }
+            _ => (
+                with_image(&service.editable_fields, deploy.image, None),
+                CandidateSource::Seen("Docker's events".into()),
+            ),
+        };
+        RollbackTarget::of_image(fields, source, deploy.until)
     }
 }
 

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::evidence::of_image;
-use super::past::Past;
+use crate::history::evidence::of_image;
+use crate::history::past::Past;
 use crate::history::{CandidateSource, RollbackTarget, nodes_that_ran, past_queries};
 use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, tags};
 use crate::plan::StepState;
@@ -361,7 +361,7 @@ impl ImageRunOutcome {
     }
 
     /// Returns the rank in the list of candidates: what ran first, what is not known next, what failed last.
-    pub(super) fn rank(self) -> u8 {
+    pub(in crate::history) fn rank(self) -> u8 {
         match self {
             Self::Runs | Self::Ran(_) | Self::InSibling => 0,
             Self::RanThenFailed(_) => 1,
@@ -386,7 +386,7 @@ impl ImageRunOutcome {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(in crate::history) mod tests {
     use std::sync::Arc;
 
     use super::*;

@@ -1,8 +1,8 @@
 //! What a service had before its last deploy, which is what `docker service rollback` restores. A rollback is no deploy.
 
-use super::past::{Past, Template};
-use super::revisions::{before_relabelling, revision_of, revisions_in};
-use super::{Revision, RollbackTarget, TargetSearch};
+use crate::history::evidence::revisions::{before_relabelling, revision_of, revisions_in};
+use crate::history::past::{Past, Template};
+use crate::history::{Revision, RollbackTarget, TargetSearch};
 use crate::image::registry::FactQuery;
 use crate::reference::same;
 use crate::timeline::RunVerdict;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{HistoryEntry, Together};
+use crate::history::{HistoryEntry, Together};
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
 use crate::plan::NodeAction;
 use crate::swarm::{GroupKey, GroupKind, HealthState, ServiceId};

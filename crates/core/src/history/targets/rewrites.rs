@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::earlier_fields::undone;
-use super::past::Past;
-use super::revisions::{before_relabelling, revisions_in};
+use crate::history::evidence::revisions::{before_relabelling, revisions_in};
+use crate::history::past::Past;
+use crate::history::past::earlier_fields::undone;
 use crate::history::{CandidateSource, RollbackTarget};
 use crate::journal::{ChangeEntry, GroupHistory, JournaledStep, ServiceChange};
 use crate::plan::{DEPLOY_VERSION, ObjectStep, PartChange, Plan, Step, StepState};
@@ -54,7 +54,7 @@ pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service:
 }
 
 /// Returns whether a deploy of pinnace created or removed a service at that time, or may have while its record is not read.
-pub(super) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
+pub(in crate::history) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
     world.history(group).newest_first().any(|ChangeEntry { ticket, record, .. }| {
         let was_open = ticket.created <= Some(at) && ticket.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
         was_open

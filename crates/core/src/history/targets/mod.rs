@@ -1,0 +1,13 @@
+//! What a service can go back to: the default target, the candidates, and which writes were one deploy.
+
+pub(super) mod before_last_deploy;
+pub(super) mod candidates;
+pub(super) mod default;
+pub(super) mod earlier_orders;
+pub(super) mod needed_images;
+pub(super) mod part_names;
+pub(super) mod revision_list;
+pub(super) mod rewrites;
+pub(super) mod rollback_target;
+pub(super) mod stack_deploy;
+pub(super) mod standing;
