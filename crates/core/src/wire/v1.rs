@@ -5,6 +5,7 @@ mod inspect;
 mod inspection;
 mod pending;
 mod releases;
+mod wait;
 
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
@@ -14,6 +15,7 @@ pub use pending::{
 };
 pub use releases::{ReleaseEntry, ReleaseEntryService, ReleasesOutput, SkippedEntry};
 use serde::{Deserialize, Serialize};
+pub use wait::{WaitFailure, WaitOutput};
 
 pub use crate::change::ChangeRecord;
 use crate::diagnosis::concerns::Concern;

@@ -1,11 +1,11 @@
 //! `pinnace wait`: waits until another tool's deploy has worked or failed.
 
+mod rows;
 mod verify;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::change::Wait;
 use pinnace_core::diagnosis::erring::Purpose;
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
@@ -13,17 +13,17 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, Probe, ProbeAnswer, Service};
+use pinnace_core::swarm::{GroupKey, Probe, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
-use pinnace_core::time::{Time, span};
 use pinnace_core::timeline::activity::LogCheck;
+use pinnace_core::wire::v1::{WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
-use serde_json::json;
 
+use self::rows::{Row, WaitEnd, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
 use super::outcome_text::add_log_checks;
 use super::planning::{self, PlanWithInput};
@@ -43,201 +43,61 @@ const LOOK: Duration = Duration::from_secs(1);
 /// The most services that share a line.
 const NAMED: usize = 6;
 
-/// How one service stands.
-#[derive(Default)]
-struct Row {
-    name: String,
-    outcome: WaitEnd,
-    text: String,
-    probed: Probed,
-    /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
-    is_paused: bool,
-    /// Set if its tasks work, and the rest of its update waits for an operator.
-    is_halted: bool,
-    /// Set if its text is the error that it logs.
-    tells_error: bool,
-}
-
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum WaitEnd {
-    Done,
-    TooEarly,
-    /// Docker keeps starting a job.
-    Repeats,
-    /// Its release is blamed for the errors that it logs.
-    Erring,
-    #[default]
-    Open,
-    Failed,
-}
-
-impl WaitEnd {
-    fn label(self) -> &'static str {
-        match self {
-            Self::Done => "done",
-            Self::TooEarly => "too-early",
-            Self::Repeats | Self::Erring => "needs-attention",
-            Self::Open => "timed-out",
-            Self::Failed => "failed",
-        }
-    }
-}
-
-/// The answers of the tasks that are up.
-#[derive(Clone, Copy, Default)]
-enum Probed {
-    #[default]
-    Unasked,
-    Passed,
-    Wrong {
-        answer: ProbeAnswer,
-        rounds: u32,
-        since: Time,
-    },
+/// A wait for the services of one group.
+struct Waiting<'a> {
+    session: &'a Session,
+    args: &'a WaitArgs,
+    group: GroupKey,
+    scope: Scope,
+    world: World,
+    rows: BTreeMap<ServiceId, Row>,
+    deadline: Duration,
 }
 
 pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let sites = args.verify.sites()?;
     let session = Session::open(cli)?;
-    let (clock, settle) = (session.cluster.docker.clock(), planning::settle(&session, args.settle));
-    let deadline = clock.boottime().saturating_add(Duration::from_secs(args.timeout));
-    let mut world = session.world().await?;
-    let (group, scope) = selector::subject(&world, &args.target)?;
-    let row = |service: &Service| (service.id.clone(), Row { name: service.name.clone(), ..Row::default() });
-    let mut rows: BTreeMap<ServiceId, Row> =
-        world.members(&group).filter(|service| scope.holds(service)).map(row).collect();
-    if rows.is_empty() {
-        return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
-    }
-    releases::report_loss(&session, &world, Some(&group)).await;
-    read_timelines(&session, &mut world, &rows).await?;
-    let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
+    let clock = session.cluster.docker.clock();
+    let mut waiting = Waiting::begin(&session, args).await?;
     let began = clock.now();
-    let mut deploy = AwaitedDeploy::new(&world, &services, settle, began);
+    let changed = waiting.follow().await?;
 
-    deploy.is_settle_chosen = args.settle.is_some();
-    let mut outcome = loop {
-        let read = clock.now();
-        for (id, row) in &mut rows {
-            let standing = deploy.judge(&world, id, read);
-            row.is_paused = matches!(standing, Standing::Paused(_));
-            row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
-            let probe = world.services.get(id).and_then(Probe::of_label);
-            let (outcome, text) = judge(&session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
-            // Nobody has waited for a service that works at the first look.
-            let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
-            // A failure ends the wait, and is told in full right away, unless a rollback comes first.
-            let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
-            let is_logged = !args.json && progress_text::is_logged(&session) && !is_untouched && !is_told_next;
-            if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
-                progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
-            }
-            (row.outcome, row.text) = (outcome, text);
-        }
-        let outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
-        if outcome != WaitEnd::Open || clock.boottime() >= deadline {
-            break outcome;
-        }
-        if !args.json && !progress_text::is_logged(&session) {
-            session.out.redraw(&live_line(&rows));
-        }
-        // A manager that does not answer for a moment says nothing about the deploy.
-        world = loop {
-            tokio::time::sleep(LOOK).await;
-            let read = async {
-                let mut world = session.world().await?;
-                read_timelines(&session, &mut world, &rows).await?;
-                Ok::<_, Failure>(world)
-            };
-            match read.await {
-                Err(_) if clock.boottime() < deadline => {}
-                read => break read?,
-            }
-        };
-    };
-
-    let mut verified = Vec::new();
-    let mut checks = BTreeMap::new();
-    if outcome < WaitEnd::Open {
-        let services: Vec<&Service> = rows.keys().filter_map(|id| world.services.get(id)).collect();
-        verified = verify::run(&session, &group, sites, &services, deadline, args.json).await;
-        let changed = rows.keys().filter_map(|id| world.services.get(id)).filter(|service| deploy.has_changed(service));
-        let names: Vec<String> = changed.map(|service| service.name.clone()).collect();
-        let has_failed = verified.iter().any(|site| site.problem().is_some());
-        checks = Box::pin(check_logs(&session, &names, has_failed, args.json)).await;
-        blame_errors(&mut rows, &checks, args.on_errors);
-        outcome = rows.values().map(|row| row.outcome).max().unwrap_or_default();
+    let (mut verified, mut checks) = (Vec::new(), BTreeMap::new());
+    if waiting.outcome() < WaitEnd::Open {
+        let services = waiting.services(waiting.rows.keys());
+        verified = verify::run(&session, &waiting.group, sites, &services, waiting.deadline, args.json).await;
+        let names: Vec<String> = waiting.services(&changed).iter().map(|service| service.name.clone()).collect();
+        checks = Box::pin(check_logs(&session, &names, has_failed(&verified), args.json)).await;
+        blame_errors(&mut waiting.rows, &checks, args.on_errors);
     }
-    let is_erring = checks.values().any(LogCheck::is_blamed);
-    let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
     if !args.json {
         session.out.redraw(&Text::default());
     }
-    // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
-    let mut blamed = Vec::new();
-    if verified.iter().any(|site| site.problem().is_some()) {
-        outcome = WaitEnd::Failed;
-        let services = rows.keys().filter_map(|id| world.services.get(id));
-        blamed.extend(
-            services
-                .filter(|service| deploy.has_changed(service) && !service.mode.is_job())
-                .map(|service| service.name.clone()),
-        );
-    }
-    let is_changed = |id: &&ServiceId| world.services.get(*id).is_some_and(|service| deploy.has_changed(service));
-    let changed: Vec<ServiceId> = rows.keys().filter(is_changed).cloned().collect();
-    rows.retain(|_, row| row.outcome == outcome);
-    let mut release = None;
-    let mut is_back = false;
-    let ids: Vec<ServiceId> = rows.keys().cloned().collect();
-    let mut report =
-        json!({ "group": group, "outcome": outcome.label(), "failures": [], "recorded": [], "rollback": null });
-    report["new_errors"] = new_errors_json(&checks);
-    report["verified"] = verified.iter().map(verify::Verified::to_json).collect();
-    if outcome == WaitEnd::Failed && stores_releases(&session).await {
-        // What crashes may be a release already.
-        releases::mark_crashes(&session, &world, &group).await;
-    }
+    let outcome = if has_failed(&verified) { WaitEnd::Failed } else { waiting.outcome() };
+    waiting.rows.retain(|_, row| row.outcome == outcome);
+
+    let mut report = WaitOutput {
+        group: waiting.group.clone(),
+        outcome: outcome.label(),
+        failures: Vec::new(),
+        recorded: Vec::new(),
+        rollback: serde_json::Value::Null,
+        new_errors: new_errors_json(&checks),
+        verified: verified.iter().map(verify::Verified::to_json).collect(),
+        release: None,
+    };
+    let (mut release, mut is_back) = (None, false);
     if outcome == WaitEnd::Done {
-        let watched = rows.values().map(|row| row.name.clone()).collect();
-        if stores_releases(&session).await
-            && let Some(kept) = releases::keep(&session, &world, &group, &watched).await
-        {
-            report["release"] = json!(kept.number);
-            release = kept.is_new.then_some(kept.number);
-        }
-        match record_what_worked(&session, &mut world, &group, &ids, args).await {
-            Ok(names) => report["recorded"] = json!(names),
-            Err(failure) => {
-                session.out.warn(&format!("it is not recorded: {}", failure.message), &failure.hint);
-            }
-        }
+        release = waiting.keep(&mut report).await;
     } else {
-        // A hold is its own reason, whatever crashed before it.
-        let unheld: Vec<ServiceId> =
-            ids.iter().filter(|id| !world.services.get(*id).is_some_and(Service::is_held)).cloned().collect();
-        let diagnosed = Box::pin(diagnoses::after_failure(&session, &unheld)).await;
-        let diagnosis = |row: &Row| diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found);
-        report["failures"] = rows
-            .values()
-            .map(|row| json!({ "service": row.name, "why": row.text, "diagnosis": diagnosis(row) }))
-            .collect();
-        let failed: Vec<_> =
-            rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone()).chain(blamed).collect();
-        let mut document = Document::default();
-        for row in rows.values() {
-            let waited = row.text.trim_start_matches("waiting: ");
-            let text = if outcome == WaitEnd::Open { &format!("timed out: {waited}") } else { &row.text };
-            let sign = if outcome >= WaitEnd::Open { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
-            document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(text));
-            if let Some(mut found) = diagnosis(row).cloned() {
-                found.next.take_if(|_| rolls_back);
-                diagnoses::add(&mut document, &found, &[]);
-            }
-        }
+        let is_erring = checks.values().any(LogCheck::is_blamed);
+        let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
+        let document = Box::pin(waiting.explain(outcome, rolls_back, &mut report)).await;
+        // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
+        let failed = waiting.failed(if has_failed(&verified) { &changed } else { &[] });
         if rolls_back && outcome >= WaitEnd::Open && !failed.is_empty() {
-            (report["rollback"], is_back) =
-                Box::pin(roll_back(cli, &session, group.clone(), scope, failed, args)).await?;
+            let (group, scope) = (waiting.group.clone(), waiting.scope.clone());
+            (report.rollback, is_back) = Box::pin(roll_back(cli, &session, group, scope, failed, args)).await?;
         }
         // A pipeline shows the last lines, so the error comes after the rollback.
         if !args.json {
@@ -245,25 +105,166 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
             session.out.print(&document);
         }
     }
-    let ended = conclude(&args.target, outcome, &rows, &checks, is_back);
+
+    let ended = conclude(&args.target, outcome, &waiting.rows, &checks, is_back);
     if args.json {
         session.out.json(&report);
-    } else {
-        let mut document = Document::default();
-        checks.retain(|name, _| !rows.values().any(|row| row.name == *name && row.tells_error));
-        add_log_checks(&mut document, &checks, str::to_owned);
-        list_passed(&session, outcome, &rows, &verified);
-        session.out.print(&document);
-        let shown = if changed.is_empty() { &ids } else { &changed };
-        let running =
-            session.world().await.ok().and_then(|world| running_services(&world, shown, session.out.naming()));
-        let took = Some(clock.now().since(began));
-        Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }
-            .print(&session.out);
-        let of_site = verified.iter().find_map(verify::Verified::problem).map(|problem| &problem.hint);
-        of_site.into_iter().chain(&ended.next).for_each(|hint| session.out.hint(hint));
+        return Ok(ended.verdict.into());
     }
+    list_passed(&session, outcome, &waiting.rows, &verified);
+    waiting.print_log_checks(checks);
+    let shown = if changed.is_empty() { waiting.rows.keys().cloned().collect() } else { changed };
+    let running = session.world().await.ok().and_then(|world| running_services(&world, &shown, session.out.naming()));
+    let took = Some(clock.now().since(began));
+    Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }.print(&session.out);
+    let of_site = verified.iter().find_map(verify::Verified::problem).map(|problem| &problem.hint);
+    of_site.into_iter().chain(&ended.next).for_each(|hint| session.out.hint(hint));
     Ok(ended.verdict.into())
+}
+
+fn has_failed(sites: &[verify::Verified]) -> bool {
+    sites.iter().any(|site| site.problem().is_some())
+}
+
+impl<'a> Waiting<'a> {
+    async fn begin(session: &'a Session, args: &'a WaitArgs) -> Result<Self, Failure> {
+        let deadline = session.cluster.docker.clock().boottime().saturating_add(Duration::from_secs(args.timeout));
+        let mut world = session.world().await?;
+        let (group, scope) = selector::subject(&world, &args.target)?;
+        let row = |service: &Service| (service.id.clone(), Row { name: service.name.clone(), ..Row::default() });
+        let rows: BTreeMap<ServiceId, Row> =
+            world.members(&group).filter(|service| scope.holds(service)).map(row).collect();
+        if rows.is_empty() {
+            return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
+        }
+        releases::report_loss(session, &world, Some(&group)).await;
+        read_timelines(session, &mut world, &rows).await?;
+        Ok(Self { session, args, group, scope, world, rows, deadline })
+    }
+
+    fn services<'i>(&self, ids: impl IntoIterator<Item = &'i ServiceId>) -> Vec<&Service> {
+        ids.into_iter().filter_map(|id| self.world.services.get(id)).collect()
+    }
+
+    fn outcome(&self) -> WaitEnd {
+        self.rows.values().map(|row| row.outcome).max().unwrap_or_default()
+    }
+
+    /// Judges the services until none is open, one has failed, or the time is over. Returns those that the deploy has changed.
+    async fn follow(&mut self) -> Result<Vec<ServiceId>, Failure> {
+        let (session, clock) = (self.session, self.session.cluster.docker.clock());
+        let settle = planning::settle(session, self.args.settle);
+        let mut deploy = AwaitedDeploy::new(&self.world, &self.services(self.rows.keys()), settle, clock.now());
+        deploy.is_settle_chosen = self.args.settle.is_some();
+        loop {
+            self.look(&mut deploy).await;
+            if self.outcome() != WaitEnd::Open || clock.boottime() >= self.deadline {
+                let changed = self.services(self.rows.keys()).into_iter().filter(|service| deploy.has_changed(service));
+                return Ok(changed.map(|service| service.id.clone()).collect());
+            }
+            if !self.args.json && !progress_text::is_logged(session) {
+                session.out.redraw(&live_line(&self.rows));
+            }
+            self.world = self.read_again().await?;
+        }
+    }
+
+    async fn look(&mut self, deploy: &mut AwaitedDeploy) {
+        let (session, args, world) = (self.session, self.args, &self.world);
+        let clock = session.cluster.docker.clock();
+        let read = clock.now();
+        for (id, row) in &mut self.rows {
+            let standing = deploy.judge(world, id, read);
+            row.is_paused = matches!(standing, Standing::Paused(_));
+            row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
+            let probe = world.services.get(id).and_then(Probe::of_label);
+            let (outcome, text) = judge(session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
+            // Nobody has waited for a service that works at the first look.
+            let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
+            // A failure ends the wait, and is told in full right away, unless a rollback comes first.
+            let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
+            let is_logged = !args.json && progress_text::is_logged(session) && !is_untouched && !is_told_next;
+            if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
+                progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
+            }
+            (row.outcome, row.text) = (outcome, text);
+        }
+    }
+
+    /// A manager that does not answer for a moment says nothing about the deploy.
+    async fn read_again(&self) -> Result<World, Failure> {
+        loop {
+            tokio::time::sleep(LOOK).await;
+            let read = async {
+                let mut world = self.session.world().await?;
+                read_timelines(self.session, &mut world, &self.rows).await?;
+                Ok(world)
+            };
+            match read.await {
+                Err(_) if self.session.cluster.docker.clock().boottime() < self.deadline => {}
+                read => return read,
+            }
+        }
+    }
+
+    /// Records what has worked. Returns the number of its release, if that is new.
+    async fn keep(&mut self, report: &mut WaitOutput) -> Option<u64> {
+        let session = self.session;
+        let watched = self.rows.values().map(|row| row.name.clone()).collect();
+        let mut kept = None;
+        if stores_releases(session).await {
+            kept = releases::keep(session, &self.world, &self.group, &watched).await;
+        }
+        report.release = kept.as_ref().map(|kept| kept.number);
+
+        let ids: Vec<ServiceId> = self.rows.keys().cloned().collect();
+        match record_what_worked(session, &mut self.world, &self.group, &ids, self.args).await {
+            Ok(names) => report.recorded = names,
+            Err(failure) => session.out.warn(&format!("it is not recorded: {}", failure.message), &failure.hint),
+        }
+        kept.filter(|kept| kept.is_new).map(|kept| kept.number)
+    }
+
+    /// Says what is wrong with the services that decided the outcome.
+    async fn explain(&self, outcome: WaitEnd, rolls_back: bool, report: &mut WaitOutput) -> Document {
+        if outcome == WaitEnd::Failed && stores_releases(self.session).await {
+            // What crashes may be a release already.
+            releases::mark_crashes(self.session, &self.world, &self.group).await;
+        }
+        // A hold is its own reason, whatever crashed before it.
+        let is_held = |id: &ServiceId| self.world.services.get(id).is_some_and(Service::is_held);
+        let unheld: Vec<ServiceId> = self.rows.keys().filter(|id| !is_held(id)).cloned().collect();
+        let diagnosed = Box::pin(diagnoses::after_failure(self.session, &unheld)).await;
+
+        let mut document = Document::default();
+        for row in self.rows.values() {
+            let diagnosis = diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found.clone());
+            let waited = row.text.trim_start_matches("waiting: ");
+            let text = if outcome == WaitEnd::Open { &format!("timed out: {waited}") } else { &row.text };
+            let sign = if outcome >= WaitEnd::Open { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
+            document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(text));
+            if let Some(mut found) = diagnosis.clone() {
+                found.next.take_if(|_| rolls_back);
+                diagnoses::add(&mut document, &found, &[]);
+            }
+            report.failures.push(WaitFailure { service: row.name.clone(), why: row.text.clone(), diagnosis });
+        }
+        document
+    }
+
+    /// Names the services that count as failed in a rollback, with those of `suspects` that are no jobs.
+    fn failed(&self, suspects: &[ServiceId]) -> Vec<String> {
+        let own = self.rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone());
+        let suspects = self.services(suspects).into_iter().filter(|service| !service.mode.is_job());
+        own.chain(suspects.map(|service| service.name.clone())).collect()
+    }
+
+    fn print_log_checks(&self, mut checks: BTreeMap<String, LogCheck>) {
+        let mut document = Document::default();
+        checks.retain(|name, _| !self.rows.values().any(|row| row.name == *name && row.tells_error));
+        add_log_checks(&mut document, &checks, str::to_owned);
+        self.session.out.print(&document);
+    }
 }
 
 /// Watches the logs of the services with these names.
@@ -280,30 +281,6 @@ async fn check_logs(session: &Session, names: &[String], is_brief: bool, is_quie
         }
     };
     watch.run(tell).await
-}
-
-/// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
-fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, checks: &BTreeMap<String, LogCheck>, chosen: OnErrors) {
-    let outcome = match chosen {
-        OnErrors::Fail => WaitEnd::Erring,
-        OnErrors::RollBack => WaitEnd::Failed,
-        OnErrors::Report => return,
-    };
-    for row in rows.values_mut() {
-        let error = checks.get(&row.name).and_then(|check| check.new_error.as_ref());
-        if let Some(error) = error.filter(|error| error.is_blamed) {
-            row.outcome = outcome;
-            row.text = error.describe();
-            row.tells_error = true;
-        }
-    }
-}
-
-fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
-    let done = rows.values().filter(|row| row.outcome == WaitEnd::Done).count();
-    let open = rows.values().find(|row| row.outcome == WaitEnd::Open);
-    let doing = open.map(|row| format!("{}: {}", row.name, row.text)).unwrap_or_default();
-    Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
 
 /// `rows` are those that decided the outcome.
@@ -362,61 +339,6 @@ async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<Se
         }
     }
     Ok(())
-}
-
-/// Adds the probe to the standing of a service, and words the result.
-async fn judge(
-    session: &Session,
-    id: &ServiceId,
-    name: &str,
-    standing: Standing,
-    probe: Option<&Probe>,
-    probed: &mut Probed,
-) -> (WaitEnd, String) {
-    let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
-    if !matches!(
-        standing,
-        Standing::Works(_) | Standing::TooEarly(_) | Standing::Settles(_) | Standing::Waits(Wait::MonitorPeriod)
-    ) {
-        *probed = Probed::Unasked;
-    } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
-        match session.cluster.probe_service(probe, id, &settings.probe_image).await {
-            Err(why) => return (WaitEnd::Open, format!("probe {probe}: {why}")),
-            Ok(None) => *probed = Probed::Passed,
-            Ok(Some(answer)) => {
-                let (rounds, since) = match *probed {
-                    Probed::Wrong { answer: last, rounds, since } => {
-                        (if last == answer { rounds + 1 } else { 1 }, since)
-                    }
-                    _ => (1, now),
-                };
-                *probed = Probed::Wrong { answer, rounds, since };
-                let is_final = answer.is_final(rounds, now.since(since), Some(settings.stuck()));
-                return if is_final {
-                    (WaitEnd::Failed, format!("it fails its probe {probe}: {answer}"))
-                } else {
-                    (WaitEnd::Open, format!("probe {probe}: {answer}"))
-                };
-            }
-        }
-    }
-    match standing {
-        Standing::Waits(wait) => (WaitEnd::Open, wait.standalone()),
-        Standing::Settles(settle) => (WaitEnd::Open, format!("watching its tasks for {}", span(settle))),
-        Standing::Failed(why) => (WaitEnd::Failed, why),
-        Standing::Paused(why) => {
-            (WaitEnd::Failed, format!("{why}; {} continues it", Command::FinishUpdate(name.to_owned())))
-        }
-        Standing::TooEarly(why) => (WaitEnd::TooEarly, why),
-        Standing::Repeated(surplus) => {
-            (if surplus.goes_on { WaitEnd::Repeats } else { WaitEnd::Done }, surplus.describe())
-        }
-        Standing::Completed => (WaitEnd::Done, "no run has failed".to_owned()),
-        Standing::Works(settle) => {
-            let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
-            (WaitEnd::Done, format!("no task has failed for {}{probe}", span(settle)))
-        }
-    }
 }
 
 async fn record_what_worked(
