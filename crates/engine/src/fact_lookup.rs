@@ -18,7 +18,7 @@ use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::Postmortem;
-use pinnace_core::swarm::{Checkup, GroupKey};
+use pinnace_core::swarm::{Checkup, GroupKey, Service};
 use pinnace_core::world::{Observation, World};
 
 use futures_util::FutureExt as _;
@@ -58,7 +58,7 @@ pub(crate) enum Answer {
     Learned(FactUpdate),
 }
 
-fn named<'a>(world: &'a World, services: &[ServiceId]) -> Vec<&'a pinnace_core::swarm::Service> {
+fn named<'a>(world: &'a World, services: &[ServiceId]) -> Vec<&'a Service> {
     services.iter().filter_map(|id| world.services.get(id)).collect()
 }
 
@@ -106,9 +106,10 @@ impl Cluster {
 
     /// Reads what the reports of these services need, but for their usage. What cannot be read stays unknown.
     pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
-        let troubled = world.failing().map(|service| service.id.clone());
-        let troubled: Vec<ServiceId> =
-            troubled.filter(|id| world.state(id).is_trouble() && services.contains(id)).collect();
+        let meant: BTreeSet<&ServiceId> = services.iter().collect();
+        let troubled =
+            world.failing().filter(|service| world.state(&service.id).is_trouble() && meant.contains(&service.id));
+        let troubled: Vec<ServiceId> = troubled.map(|service| service.id.clone()).collect();
         self.learn_causes(&troubled, world, facts).await;
 
         self.learn_running_logs(services, world, LOGS_TIMEOUT).await;

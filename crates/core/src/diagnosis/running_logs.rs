@@ -12,7 +12,7 @@ use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::timeline::activity::{Activity, BaselineQuery, LogQuery, Period, QueriedTask, SPAN};
-use crate::timeline::limits::{NEW_REVISION, RECENT, UNATTENDED};
+use crate::timeline::limits::{RECENT, UNATTENDED};
 use crate::world::{Lacks, World};
 
 /// The most services whose logs are read out of turn at a time.
@@ -51,15 +51,17 @@ pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a
 }
 
 /// Returns the queries that show whether the last deploys of these services are blamed for errors: for their logs, and those of their
-/// clients.
+/// clients. While one of them is down, only the latest deploys are worth the wait.
 pub(crate) fn blame_queries<'a>(
     world: &'a World,
     services: impl IntoIterator<Item = &'a Service>,
 ) -> BTreeSet<FactQuery> {
-    let since = world.heard.map(|now| now.before(NEW_REVISION));
-    let deployed = services.into_iter().filter(|service| service.has_new_revision() && service.last_update() >= since);
+    let mut deployed: Vec<&Service> = services.into_iter().collect();
+    if deployed.iter().any(|service| world.state(&service.id).is_trouble()) {
+        deployed = lately_deployed(world, deployed);
+    }
     let mut all = BTreeMap::new();
-    for service in deployed.filter(|service| runs(world, service)) {
+    for service in deployed.into_iter().filter(|service| service.has_new_revision() && runs(world, service)) {
         all.extend(world.clients_of(service).take(BUDGET).chain([service]).map(|service| (&service.id, service)));
     }
     queries(world, &all.into_values().collect::<Vec<_>>())

@@ -4,8 +4,8 @@ use super::erring::{DEFECT, DOCS, JOB};
 use super::*;
 use crate::scripts::keys::Desk;
 
-async fn rolled_back_by(operator: &Operator, target: &str) -> Vec<String> {
-    let plan = operator.run(&["rollback", target, "--dry-run"]).await;
+async fn rolled_back_by(operator: &Operator, words: &[&str]) -> Vec<String> {
+    let plan = operator.run(&[&["rollback", "--dry-run"], words].concat()).await;
     let rows = plan.out.lines().filter_map(|line| line.strip_prefix("  ~ ")?.split(" · ").next());
     rows.flat_map(|names| names.split(", ")).map(str::to_owned).collect()
 }
@@ -17,10 +17,24 @@ async fn the_rollback_of_a_stack_takes_what_is_blamed_for_errors_however_late() 
     pass(180).await;
     incident.deploy(API, GOOD);
     let operator = incident.swarm.at("node-1");
-    for late in [120, 3600] {
+    for late in [120, 3600, 25 * 3600] {
         pass(late).await;
         assert!(incident.advice().await[1].starts_with("pinnace rollback shop_docs"));
-        assert_eq!(rolled_back_by(&operator, "shop").await, [DOCS], "after {late} s");
+        assert_eq!(rolled_back_by(&operator, &["shop"]).await, [DOCS], "after {late} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_last_deploy_goes_back_whole_and_alone_whoever_logs_errors() {
+    for (pause, expected) in [(0, &[API, DOCS][..]), (1800, &[API])] {
+        let mut incident = Incident::after_release(JOB, 600).await;
+        incident.release(ALSO_GOOD, DEFECT, None);
+        pass(pause).await;
+        incident.deploy(API, GOOD);
+        pass(120).await;
+        let mut planned = rolled_back_by(&incident.swarm.at("node-1"), &["shop", "--last-deploy"]).await;
+        planned.sort();
+        assert_eq!(planned, expected);
     }
 }
 
@@ -66,7 +80,7 @@ async fn one_bad_deploy_is_one_incident_with_one_step() {
         let counts = ["pinnace rollback", "pinnace rollback stack/shop"].map(|step| said.out.matches(step).count());
         assert_eq!(counts, [times; 2], "{said:#?}");
     }
-    assert_eq!(rolled_back_by(&operator, "stack/shop").await, broken);
+    assert_eq!(rolled_back_by(&operator, &["stack/shop"]).await, broken);
 
     let said = operator.run(&["rollback", "stack/shop"]).await.exit(0);
     assert!(!said.has("one at a time"), "{said:#?}");

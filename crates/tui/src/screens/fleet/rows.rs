@@ -205,6 +205,7 @@ pub struct GroupRow {
 
 /// The row of a service, which exists or is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ServiceRow {
     pub group: GroupKey,
     /// The service's id in the engine; `None` for a missing service.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::{Targets, edits, in_scope, periodic};
-use crate::diagnosis::cause::{fails_although_running, is_innocent, root_cause, way_back};
+use crate::diagnosis::cause::{breaks_others, fails_although_running, is_innocent, root_cause, way_back};
 use crate::finding::{Code, Severity};
 use crate::history::{
     RollbackTarget, StackDeploy, TargetSearch, Together, before_last_change, before_last_deploy, earlier_image,
@@ -153,8 +153,8 @@ fn of_failing_or_newest(
     let world = input.world;
     let services = in_scope(input, scope);
     let is_alone = services.len() == 1;
-    let roots: Vec<_> =
-        services.iter().filter(|service| fails_although_running(world, service)).map(|root| root.id.clone()).collect();
+    let blamed = services.iter().filter(|service| fails_although_running(world, service));
+    let roots: Vec<_> = blamed.filter(|service| is_meant(input, scope, service)).map(|root| root.id.clone()).collect();
     let fails = |service: &&Service| {
         if roots.contains(&service.id) {
             return true;
@@ -218,6 +218,19 @@ fn of_failing_or_newest(
     ways
 }
 
+/// A rollback that is about the last deploy leaves the errors of an earlier one alone.
+fn is_meant(input: &Inputs<'_>, scope: &Scope, blamed: &Service) -> bool {
+    let (world, options) = (input.world, &input.options.rollback);
+    if (!options.last_deploy && options.failed.is_empty()) || breaks_others(world, blamed) {
+        return true;
+    }
+    let newest = input.members_in(scope).max_by_key(|service| service.last_update());
+    options.failed.contains(&blamed.name)
+        || newest.is_some_and(|newest| {
+            newest.id == blamed.id || Together::of_services(world, blamed, newest) == Together::Certainly
+        })
+}
+
 /// Adds the instances of a db node that have what another one of it goes back from.
 fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service], ways: &mut Targets) {
     for service in services.iter().filter(|service| is_postgres(service)) {
@@ -231,11 +244,13 @@ fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service],
 
 /// Names the services that changed together with those that go back, and adds them if the operator wants that.
 fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut Targets) {
-    let history = input.history;
+    let (history, options) = (input.history, &input.options.rollback);
+    let all_run = !input.members().any(|service| has_own_trouble(input.world, service));
+    let is_whole = options.whole_deploy || (options.last_deploy && all_run);
     let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
     let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
     let mut others: Targets = match deploy {
-        Some(entry) if input.options.rollback.whole_deploy => {
+        Some(entry) if is_whole => {
             let mut all = before_change(input, draft, &Scope::Group, &entry.ticket.change);
             all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
             all
@@ -245,7 +260,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
             .filter_map(|service| Some(((*service).clone(), same_deploy(input, draft, service, ways)?)))
             .collect(),
     };
-    if !input.options.rollback.whole_deploy {
+    if !is_whole {
         for (service, way) in others.extract_if(.., |(service, _)| periodic::is_idle(input, service)) {
             let message = "it is periodic, and goes back with the rest of its deploy; no run starts now";
             draft.findings.push(about(&service, Severity::Info, Code::SameDeploy, message));
@@ -263,7 +278,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
     let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
     let likely = if deploy.is_some() { "" } else { "it is likely that " };
     let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
-    if input.options.rollback.whole_deploy {
+    if is_whole {
         let message = format!("{changed}; what goes back only for that does not count as failed");
         let finding = input.finding(Severity::Info, Code::SameDeploy, message);
         draft.findings.push(finding.on(others.iter().map(|(service, _)| service.name.clone())));
