@@ -59,8 +59,22 @@ async fn a_bad_image_ends_at_the_first_db_node_by_both_ways() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn so_it_does_after_a_kill_at_any_write() {
-    for (tag, way) in BAD_IMAGES.into_iter().flat_map(|tag| WAYS.map(|way| (tag, way))) {
+async fn so_does_one_that_crashes_after_a_kill_at_any_write() {
+    killed_at_any_write(BAD).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn so_does_one_that_cannot_start_after_a_kill_at_any_write() {
+    killed_at_any_write(NO_SERVER).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn so_does_one_that_cannot_replicate_after_a_kill_at_any_write() {
+    killed_at_any_write(NO_REPLICATION).await;
+}
+
+async fn killed_at_any_write(tag: &str) {
+    for way in WAYS {
         let pin = image(tag);
         let command = ["apply", "shop", "--pin", &pin, "--via", way, "--ack", "--stuck", "30"];
         let whole = operator("v0.10.0", "");
@@ -73,6 +87,10 @@ async fn so_it_does_after_a_kill_at_any_write() {
             let mut said = None;
             if newest_change(&second, "shop").await.is_some() {
                 said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
+            }
+            // Under a rollout that Docker has paused, the change cannot go on. Its hint then lists the other choices.
+            if said.as_ref().is_some_and(|said| said.err.contains("lists the choices")) {
+                said = Some(resume(&second, "shop", &["--roll-back", "--ack"]).await);
             }
             let context = format!("{tag} {way}, killed {at:?} write {nth}: {said:?}");
             follow_hints(&second, &context).await;
