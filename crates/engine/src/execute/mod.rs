@@ -199,11 +199,11 @@ pub async fn execute(
 ) -> Result<RunOutcome, StartRefusal> {
     let ExecutionStart { admitted, change, unfinished } = start;
     let (mut run, begun) = if let Some(unfinished) = unfinished {
-        let order = unfinished.order;
+        let (order, unanswered) = (unfinished.order, unfinished.unanswered_failures());
         Box::pin(releases::recall_values(&cluster, admitted.plan())).await;
         let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
         run.is_acknowledged = admitted.takeover().is_some_and(|takeover| takeover.is_acknowledged);
-        let begun = run.resume_with(order).await;
+        let begun = run.resume_with(order, &unanswered).await;
         (run, begun)
     } else {
         resume::make_way(&cluster, admitted.plan(), &options, &control).await?;

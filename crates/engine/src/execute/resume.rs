@@ -36,6 +36,19 @@ pub(super) struct Unfinished {
     pub order: OperatorCommand,
 }
 
+impl Unfinished {
+    /// Returns the failed members of a database about which nobody was asked. An order to continue does not pass those: the
+    /// interruption must not take their image to another member.
+    pub(super) fn unanswered_failures(&self) -> Vec<usize> {
+        let labels = &self.ticket.labels;
+        let was_ordered_back = labels.orders().iter().any(|entry| entry.order == OperatorCommand::RollBack.label());
+        if self.order != OperatorCommand::Continue || labels.question().is_some() || was_ordered_back {
+            return Vec::new();
+        }
+        Progress::of_ticket(&self.ticket, self.record.plan.steps.len()).failed_members(&self.record.plan)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeoverRefusal {
     /// The journal no longer has its ticket.
@@ -247,7 +260,7 @@ fn taker(by: &str, before: &str) -> String {
 
 impl ChangeRun {
     /// Begins to carry out the order with which a change was taken over.
-    pub(super) async fn resume_with(&mut self, order: OperatorCommand) -> Result<(), LeaseLost> {
+    pub(super) async fn resume_with(&mut self, order: OperatorCommand, unanswered: &[usize]) -> Result<(), LeaseLost> {
         if self.progress.order.is_some() && order != OperatorCommand::RollBack {
             return Ok(());
         }
@@ -272,13 +285,22 @@ impl ChangeRun {
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {
                 if self.keeper.stored().has_failed(at) {
-                    let hint = Command::Logs(self.name_of(at)) + " shows their output";
-                    self.fail(at, Problem::new("its new tasks failed before the interruption", hint));
+                    self.recall_failure(at);
                 }
             }
         } else {
             self.obey(order.into());
+            for &at in unanswered {
+                self.progress.passed.remove(&at);
+                self.recall_failure(at);
+            }
         }
         Ok(())
+    }
+
+    /// The ticket has no words for a failure.
+    fn recall_failure(&mut self, at: usize) {
+        let hint = Command::Logs(self.name_of(at)) + " shows their output";
+        self.fail(at, Problem::new("its new tasks failed before the interruption", hint));
     }
 }

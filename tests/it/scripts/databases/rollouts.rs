@@ -69,8 +69,9 @@ async fn going_on_after_a_failed_gate_never_reaches_the_primary() {
             if call.what().contains(" f-- ") && when == When::After { Act::Kill } else { Act::Pass }
         });
         assert_eq!(killed.run(&["apply", &file]).await.code, None);
-        says(&resume(&operator, "db", &["--continue", "--ack", "--on-failure", "continue"]).await, "not whole");
-        assert_eq!((tags(&swarm)[0].as_str(), harm(&swarm)), ("1", (0, 0)));
+        let said = resume(&operator, "db", &["--continue", "--ack", "--on-failure", "continue"]).await.exit(1);
+        says(&said, "failed before the interruption");
+        assert!(tags(&swarm).iter().all(|tag| tag == "1") && harm(&swarm) == (0, 0), "{said:?}");
     }
 }
 

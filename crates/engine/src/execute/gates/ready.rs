@@ -145,10 +145,10 @@ impl ReadyGate {
             }
             Clearance::Relapsed(_) if is_late && !now.goes_back => {
                 for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
+                    let at = peers.step_of(id).unwrap_or(turn.at);
                     let problem =
-                        Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs("SERVICE"));
-                    fail_later(run, peers.step_of(id).unwrap_or(turn.at), problem.causing("after it had been ready"))
-                        .await?;
+                        Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs(&run.name_of(at)));
+                    fail_later(run, at, problem.causing("after it had been ready")).await?;
                 }
                 return Ok(Ruling::Yield);
             }

@@ -88,14 +88,30 @@ async fn killed_at_any_write(tag: &str) {
             if newest_change(&second, "shop").await.is_some() {
                 said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
             }
-            // Under a rollout that Docker has paused, the change cannot go on. Its hint then lists the other choices.
-            if said.as_ref().is_some_and(|said| said.err.contains("lists the choices")) {
-                said = Some(resume(&second, "shop", &["--roll-back", "--ack"]).await);
-            }
             let context = format!("{tag} {way}, killed {at:?} write {nth}: {said:?}");
             follow_hints(&second, &context).await;
             assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
         }
+    }
+}
+
+/// The image fails only once its replica leads, so that the way back is long.
+#[tokio::test(start_paused = true)]
+async fn to_continue_an_interrupted_update_passes_no_failed_member() {
+    let pin = image(NO_REPLICATION);
+    let command = ["apply", "shop", "--pin", &pin, "--ack", "--stuck", "30"];
+    let whole = operator("v0.10.0", "");
+    whole.run(&command).await.exit(1);
+    let is_post = |call: &&Call| call.service().is_some() && call.body.contains(INSTANCES[1]);
+    let rollback = whole.writes().iter().rfind(is_post).unwrap().nth;
+    for moment in [When::Before, When::After] {
+        let kill = move |call: &Call, when| if call.nth == rollback && when == moment { Act::Kill } else { Act::Pass };
+        let first = operator_behind("v0.10.0", "", kill);
+        assert_eq!(first.run(&command).await.code, None);
+        let second = with_manifest(first.wire.swarm.at("node-2"));
+        let said = resume(&second, "shop", &["--continue", "--ack"]).await.exit(1);
+        assert_eq!(runs(&second), [OLD; 3].map(String::from), "{said:?}");
+        says(&said, "failed before the interruption");
     }
 }
 

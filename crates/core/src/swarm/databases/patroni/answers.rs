@@ -235,6 +235,7 @@ impl ClusterView<'_> {
         let lag = || Some(primary?.position()?.saturating_sub(reply?.replayed()?));
         Member {
             service: seen.map(|seen| seen.service.id.clone()),
+            service_name: seen.map(|seen| clean(&seen.service.name)),
             title: seen.map(|seen| clean(&seen.service.member)).or_else(|| name.clone()).unwrap_or_default(),
             name,
             task: seen.and_then(|seen| seen.task.clone()),

@@ -9,7 +9,6 @@ use super::{Member, MemberService, MemberState, PatroniCluster};
 use crate::finding::Code;
 use crate::swarm::ServiceId;
 use crate::swarm::databases::Situation;
-use crate::text::command::Command;
 use crate::text::size::size;
 use crate::text::{Hint, Problem, quoted};
 
@@ -123,6 +122,14 @@ impl Member {
         self.state == MemberState::Down || (self.streams == Some(false) && !self.works())
     }
 
+    /// Returns where the log of its server is.
+    pub fn where_to_look(&self) -> Hint {
+        match &self.service_name {
+            Some(name) => Hint::server_logs(name),
+            None => format!("look at the log of {}, which runs outside this swarm", self.title).into(),
+        }
+    }
+
     /// Returns its service with Patroni's name for it.
     pub fn named(&self) -> Option<(ServiceId, String)> {
         self.service.clone().zip(self.name.clone())
@@ -204,16 +211,11 @@ impl PatroniCluster {
 
     fn not_whole(&self, why: String) -> Problem {
         let diverged = self.members.iter().find(|member| member.has_diverged);
-        let mend = diverged.map_or_else(
-            || {
-                "fix that first: "
-                    + Command::Logs("SERVICE".to_owned())
-                    + " shows the logs, "
-                    + Command::rollback("GROUP")
-                    + " goes back"
-            },
-            |member| self.reinit(member).into(),
-        );
+        let mend = match (diverged, self.members.iter().find(|member| !member.works())) {
+            (Some(member), _) => self.reinit(member).into(),
+            (None, Some(member)) => Hint::from("fix that first: ") + member.where_to_look(),
+            (None, None) => "fix that first".into(),
+        };
         Problem::new(why, mend)
     }
 
@@ -259,7 +261,7 @@ impl PatroniCluster {
     /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
     /// showed just before. Health endpoints and equal timelines prove neither.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
-        let logs = Hint::server_logs("SERVICE");
+        let logs = self.member(service).map_or_else(|| "look at its server's log".into(), Member::where_to_look);
         let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));
         let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
             let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);

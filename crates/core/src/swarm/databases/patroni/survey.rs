@@ -75,6 +75,8 @@ pub enum MemberState {
 pub struct Member {
     /// `None` for a member that runs elsewhere.
     pub service: Option<ServiceId>,
+    /// The whole name of that service.
+    pub service_name: Option<String>,
     /// The name of its service within the stack, else Patroni's.
     pub title: String,
     /// Patroni's name for it.

@@ -43,7 +43,10 @@ pub(super) async fn fence<K: SpecEditor>(
             if run.options.is_rerun && run.obeyed.contains(&pinnace_core::change::OperatorCommand::KeepAsIs) {
                 return Ok(true);
             }
-            return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", turn.step.name)));
+            let flag = if turn.direction == Direction::Back { Flag::RollBack } else { Flag::Continue };
+            let finish = Command::Resume(run.record.plan.change_name(), vec![flag]);
+            let name = &turn.step.name;
+            return Err(LeaseLost::Stuck(format!("{name} {why}, so only {finish} can end its interrupted update")));
         }
         if !run.is_acknowledged && drops_last_copy(run, turn).await {
             let (name, change) = (&turn.step.name, run.record.plan.change_name());
@@ -115,5 +118,5 @@ async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&
     }
     let tasks = docker.tasks_of(&service.id).await;
     let is_over = tasks.is_ok_and(|tasks| Timeline::of_tasks(service, &tasks).is_paused_by_its_end());
-    (!is_over).then_some("has a paused rollout, and an update would resume it: finish the change instead")
+    (!is_over).then_some("has a paused rollout: an update would resume it")
 }

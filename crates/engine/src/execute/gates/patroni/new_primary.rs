@@ -127,7 +127,8 @@ impl PatroniGate {
         (service, member): (&ServiceId, &str),
         what: &str,
     ) -> Result<Problem, LeaseLost> {
-        let problem = Problem::new(format!("{member} failed as the primary: {what}"), Hint::server_logs("SERVICE"));
+        let name = self.rule.cluster.iter().find(|known| known.id == *service).map_or(member, |known| &known.name);
+        let problem = Problem::new(format!("{member} failed as the primary: {what}"), Hint::server_logs(name));
         let (peers, record) = (self.peers(run), run.record.clone());
         let build = |at: usize| record.plan.steps[at].image().map(|image| &image.to);
         let Some(first) = peers.step_of(service).filter(|at| run.state_of(*at) == StepState::Done) else {
