@@ -58,41 +58,53 @@ async fn a_bad_image_ends_at_the_first_db_node_by_both_ways() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn so_does_one_that_crashes_after_a_kill_at_any_write() {
-    killed_at_any_write(BAD).await;
+#[test]
+fn so_does_one_that_crashes_after_a_kill_at_any_write() {
+    killed_at_any_write(BAD);
 }
 
-#[tokio::test(start_paused = true)]
-async fn so_does_one_that_cannot_start_after_a_kill_at_any_write() {
-    killed_at_any_write(NO_SERVER).await;
+#[test]
+fn so_does_one_that_cannot_start_after_a_kill_at_any_write() {
+    killed_at_any_write(NO_SERVER);
 }
 
-#[tokio::test(start_paused = true)]
-async fn so_does_one_that_cannot_replicate_after_a_kill_at_any_write() {
-    killed_at_any_write(NO_REPLICATION).await;
+#[test]
+fn so_does_one_that_cannot_replicate_after_a_kill_at_any_write() {
+    killed_at_any_write(NO_REPLICATION);
 }
 
-async fn killed_at_any_write(tag: &str) {
+/// A runtime of its own ends a swarm, which would go on through the hours of all later cases.
+fn alone<T>(case: impl Future<Output = T>) -> T {
+    tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap().block_on(case)
+}
+
+fn killed_at_any_write(tag: &str) {
     for way in WAYS {
         let pin = image(tag);
         let command = ["apply", "shop", "--pin", &pin, "--via", way, "--ack", "--stuck", "30"];
-        let whole = operator("v0.10.0", "");
-        whole.run(&command).await.exit(1);
-        for (nth, at) in sample::moments(whole.writes().len(), 37) {
-            let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
-            let first = operator_behind("v0.10.0", "", kill);
-            first.run(&command).await;
-            let second = with_manifest(first.wire.swarm.at("node-2"));
-            let mut said = None;
-            if newest_change(&second, "shop").await.is_some() {
-                said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
-            }
-            let context = format!("{tag} {way}, killed {at:?} write {nth}: {said:?}");
-            follow_hints(&second, &context).await;
-            assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
+        let writes = alone(async {
+            let whole = operator("v0.10.0", "");
+            whole.run(&command).await.exit(1);
+            whole.writes().len()
+        });
+        for moment in sample::moments(writes, 37) {
+            alone(killed_at(moment, &command, tag));
         }
     }
+}
+
+async fn killed_at((nth, at): (usize, When), command: &[&str], tag: &str) {
+    let kill = move |call: &Call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass };
+    let first = operator_behind("v0.10.0", "", kill);
+    first.run(command).await;
+    let second = with_manifest(first.wire.swarm.at("node-2"));
+    let mut said = None;
+    if newest_change(&second, "shop").await.is_some() {
+        said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
+    }
+    let context = format!("{command:?}, killed {at:?} write {nth}: {said:?}");
+    follow_hints(&second, &context).await;
+    assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
 }
 
 /// The image fails only once its replica leads, so that the way back is long.
