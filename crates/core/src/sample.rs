@@ -116,6 +116,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         exit_code: ran.then_some(0),
         container: None,
         host_ports: None,
+        index: 0,
         created: Some(Time(NOW.0 - (seconds_ago + before) * 1000)),
         since: Some(Time(NOW.0 - seconds_ago * 1000)),
     }

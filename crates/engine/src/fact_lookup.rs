@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use pinnace_core::diagnosis::{cause, circumstances, concerns, running_logs};
+use pinnace_core::diagnosis::running_logs;
+use pinnace_core::diagnosis::service_report::{self, Attention};
 use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
     PackageList, ResolvedImage, Tags, VersionManifest,
@@ -104,41 +105,31 @@ impl Cluster {
         Ok(())
     }
 
-    /// Reads what the reports of these services need, but for their usage. What cannot be read stays unknown.
-    pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
-        let meant: BTreeSet<&ServiceId> = services.iter().collect();
-        let troubled =
-            world.failing().filter(|service| world.state(&service.id).is_trouble() && meant.contains(&service.id));
-        let troubled: Vec<ServiceId> = troubled.map(|service| service.id.clone()).collect();
-        self.learn_causes(&troubled, world, facts).await;
-
+    /// Reads what the reports of these services need, but for their usage. The logs of crashed tasks come first, since Docker soon
+    /// removes those.
+    pub async fn learn_reports(
+        &self,
+        services: &[ServiceId],
+        attention: Attention,
+        world: &mut World,
+        facts: &mut Facts,
+    ) {
+        self.learn_causes(services, attention, world, facts).await;
         self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
-        let wants = concerns::queries(world, &named(world, services));
-        let _ = self.learn(&wants, world, facts).await;
-
-        let mut wrong = named(world, services);
-        wrong.retain(|service| world.state(&service.id).is_trouble() || !concerns::of(world, service).is_empty());
-        let wrong: Vec<ServiceId> = wrong.into_iter().map(|service| service.id.clone()).collect();
-        self.learn_circumstances(&wrong, world).await;
+        self.learn_causes(services, attention, world, facts).await;
     }
 
-    /// Reads what the diagnoses of these services need, and then of others that fail. What cannot be read stays unknown.
-    pub async fn learn_causes(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
-        let wants = |world: &World, facts: &Facts| {
-            let mut wants = cause::queries(world, facts, named(world, services));
-            // They may be victims, or share a node. No registry is waited for on their account.
-            let others = world.failing().filter(|other| world.state(&other.id).is_trouble());
-            let all = named(world, services).into_iter().chain(others);
-            wants.extend(cause::queries(world, facts, all).into_iter().filter(FactQuery::is_for_cluster));
-            wants
-        };
+    /// Reads why these services fail, as far as it is known that they do. What cannot be read stays unknown.
+    pub async fn learn_causes(
+        &self,
+        services: &[ServiceId],
+        attention: Attention,
+        world: &mut World,
+        facts: &mut Facts,
+    ) {
+        let wants =
+            |world: &World, facts: &Facts| service_report::queries(world, facts, &named(world, services), attention);
         let _ = self.learn_rounds(world, facts, wants).await;
-    }
-
-    /// Reads what happened around these services. What cannot be read stays unknown.
-    pub async fn learn_circumstances(&self, services: &[ServiceId], world: &mut World) {
-        let wants = |world: &World, facts: &Facts| circumstances::queries(world, facts, named(world, services), None);
-        let _ = self.learn_rounds(world, &mut Facts::default(), wants).await;
     }
 
     /// Reads the logs of those of these services that run, and then what their errors call for. Each gets the time `limit`.

@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use pinnace_core::diagnosis::erring::{LogStanding, LogWatch, Purpose};
+use pinnace_core::diagnosis::cause::erring::{LogStanding, LogWatch, Purpose};
 use pinnace_core::diagnosis::running_logs::lately_deployed;
+use pinnace_core::diagnosis::service_report::Attention;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::name_list::join_names;
@@ -102,7 +104,7 @@ impl<'a> LogsWatch<'a> {
             for seen in snapshot(cluster, true, |_| false).boxed().await.unwrap_or_default() {
                 world.apply(seen, cluster.docker.clock().now());
             }
-            cluster.learn_circumstances(&ids, world).boxed().await;
+            cluster.learn_causes(&ids, Attention::Wrong, world, &mut Facts::default()).boxed().await;
         }
     }
 

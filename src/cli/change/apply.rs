@@ -11,11 +11,11 @@ use pinnace_core::plan::{Goal, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::wire::v1::UnstartedOutput;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, TakeoverRefusal, change_id, execute};
-use serde_json::json;
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
@@ -116,7 +116,7 @@ pub async fn show_or_apply(
     match admitted.await {
         Ok(None) => {
             if json {
-                session.out.json(&json!({ "plan": without_spec_hashes(plan), "outcome": "nothing-to-do" }));
+                session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "nothing-to-do" });
             }
             Ok(done)
         }
@@ -129,7 +129,7 @@ pub async fn show_or_apply(
             }
             let exit = refusal.report(&session.out);
             if json {
-                session.out.json(&json!({ "plan": without_spec_hashes(plan), "outcome": "not-started" }));
+                session.out.json(&UnstartedOutput { plan: without_spec_hashes(plan), outcome: "not-started" });
             }
             Ok(if exit == Exit::Choice && plan.has_dead_end() { Exit::Trouble } else { exit })
         }

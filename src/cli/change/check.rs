@@ -8,9 +8,9 @@ use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
+use pinnace_core::wire::v1::{CheckOutput, CodeEntry};
 use pinnace_core::world::{World, selector};
 use pinnace_core::{pinning, pins};
-use serde_json::json;
 
 use super::pin_edit::{self, EditedPinDoc};
 use super::trust_coverage::{Coverage, warn_of_idle_rules};
@@ -113,11 +113,7 @@ pub(super) fn report(
     }
     let findings = gathered(findings);
     if json {
-        let mut all = json!({ "group": group, "findings": findings });
-        if !checked.trust.is_empty() {
-            all["trust"] = json!(checked.trust);
-        }
-        out.json(&all);
+        out.json(&CheckOutput { group, findings: &findings, trust: &checked.trust });
         return exit;
     }
     if findings.is_empty() {
@@ -140,11 +136,7 @@ pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
         }
     };
     if json {
-        let told = |code: &Code| {
-            json!({ "code": code.name(), "weight": code.weight(), "meaning": code.meaning(),
-                "example": code.example(), "remedy": code.remedy(), "source": code.source() })
-        };
-        out.json(&codes.iter().map(told).collect::<Vec<_>>());
+        out.json(&codes.iter().map(CodeEntry::from).collect::<Vec<_>>());
     } else {
         let texts: Vec<String> = codes.iter().map(|code| code.explained()).collect();
         out.line(texts.join("\n").trim_end());

@@ -3,8 +3,8 @@
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
+use pinnace_core::wire::v1::{Choice, UpdateOffer};
 use pinnace_core::world::World;
-use serde_json::json;
 
 use super::planning::PlanWithInput;
 use super::{apply, scale};
@@ -35,8 +35,8 @@ pub(super) async fn finish(
 
 pub(super) fn offer(session: &Session, service: &Service, json: bool) -> Exit {
     if json {
-        let choices = [json!({ "option": "--continue", "effect": EFFECT })];
-        session.out.json(&json!({ "service": service.name, "outcome": "not-started", "choices": choices }));
+        let choices = vec![Choice { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
+        session.out.json(&UpdateOffer { service: &service.name, outcome: "not-started", choices });
     } else {
         let mut document = Document::default();
         document.title(&format!("Docker has paused the update of {}", service.name));

@@ -1,6 +1,6 @@
 //! The result of a change that a verb has run: its outcome, what the swarm shows afterwards, its exit code and its JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use pinnace_core::change::{ChangeState, Progress};
 use pinnace_core::diagnosis::Diagnosis;
@@ -8,11 +8,8 @@ use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Plan;
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
-use pinnace_core::text::problem::Problem;
-use pinnace_core::timeline::activity::{LogCheck, NewError};
-use pinnace_core::wire::without_spec_hashes;
+use pinnace_core::wire::v1::{ChangeOutput, DeployOutput, NewErrorEntry};
 use pinnace_engine::execute::RunOutcome;
-use serde_json::{Value, json};
 
 use crate::cli::Exit;
 use crate::cli::args::OnErrors;
@@ -98,48 +95,18 @@ impl<'a> ChangeResult<'a> {
         }
     }
 
-    /// The phases are those of each step's last direction.
-    pub fn to_json(&self) -> Value {
-        let mut checked = Vec::new();
-        let mut failures = Vec::new();
-        let mut notes = Vec::new();
-        let mut phases = Vec::new();
-        for (planned, step) in self.plan.steps.iter().zip(&self.progress.steps) {
-            let name = &planned.name;
-            checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
-            if let Some(Problem { why, hint }) = &step.failure {
-                let output: Vec<&str> = step.output.iter().map(|line| line.text.as_str()).collect();
-                let diagnosis = self.diagnosis(name);
-                failures.push(
-                    json!({ "service": name, "why": why, "hint": hint, "diagnosis": diagnosis, "output": output }),
-                );
-            }
-            for note in step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref()) {
-                notes.push(json!({ "service": name, "note": note }));
-            }
-            for (phase, at, took) in step.steps() {
-                let seconds = took.map(|took| took.as_secs_f64());
-                phases.push(json!({ "service": name, "step": phase.as_str(), "at": at, "seconds": seconds }));
-            }
-        }
+    pub fn to_json(&self) -> ChangeOutput<'_> {
         let held = if self.run == RunOutcome::Detached { self.progress.held() } else { None };
-        let comparison = held.and_then(|at| self.progress.steps[at].comparison.as_ref());
-        let units: Vec<_> = self.progress.letters().iter().map(|step| step.label()).collect();
-        let mut report = json!({
-            "plan": without_spec_hashes(self.plan), "outcome": self.label(), "checked": checked, "comparison": comparison,
-            "units": units, "failures": failures, "notes": notes, "steps": phases
+        let deploy = self.plan.deploy.is_some().then(|| DeployOutput {
+            created: &self.created,
+            now: self.running.as_deref(),
+            new_errors: NewErrorEntry::all(&self.progress.log_checks),
         });
-        if self.plan.deploy.is_some() {
-            report["created"] = json!(self.created);
-            report["now"] = json!(self.running);
-            report["new_errors"] = new_errors_json(&self.progress.log_checks);
+        ChangeOutput {
+            comparison: held.and_then(|at| self.progress.steps[at].comparison.as_ref()),
+            deploy,
+            ..ChangeOutput::new(self.plan, &self.progress, self.label(), &self.diagnoses)
         }
-        let checks = self.progress.log_checks.iter();
-        let repairs = checks.filter_map(|(service, check)| Some((service, check.repair.as_ref()?)));
-        report["repairs"] = repairs
-            .map(|(service, repair)| json!({ "service": service, "result": <&str>::from(repair.end), "text": repair.text }))
-            .collect();
-        report
     }
 }
 
@@ -149,15 +116,4 @@ async fn read_running(session: &Session, plan: &Plan, progress: &Progress, namin
     let histories = jobs.map(|job| FactQuery::Tasks(job.id.clone())).collect();
     session.cluster.learn(&histories, &mut world, &mut Facts::default()).await.ok()?;
     running(&world, plan, progress, naming)
-}
-
-pub(super) fn new_errors_json(checks: &BTreeMap<String, LogCheck>) -> Value {
-    let errors = checks.iter().filter_map(|(service, check)| {
-        let NewError { text, count, is_compared, is_blamed, requests, job } = check.new_error.as_ref()?;
-        Some(json!({
-            "service": service, "text": text, "count": count, "compared": is_compared, "blamed": is_blamed, "requests": requests,
-            "job": job
-        }))
-    });
-    errors.collect()
 }

@@ -11,12 +11,12 @@ use pinnace_core::swarm::Service;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::hint::Hint;
+use pinnace_core::wire::v1::{Choice, EndedChangeOutput, ResumeOffer};
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
-use serde_json::json;
 
 use super::apply;
 use super::paused_update;
@@ -79,7 +79,7 @@ pub async fn run(
     if ticket.labels.state.is_terminal() {
         let state = ticket.labels.state.label();
         if json {
-            session.out.json(&json!({ "change": ticket.change, "outcome": "nothing-to-do", "state": state }));
+            session.out.json(&EndedChangeOutput { change: &ticket.change, outcome: "nothing-to-do", state });
         } else {
             session.out.say(&format!("change {} has ended: {state}", ticket.name()));
         }
@@ -186,10 +186,9 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     ]
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if json {
-        let choices = choices.map(|(option, effect)| json!({ "option": option.to_string(), "effect": effect }));
+        let choices = choices.map(|(option, effect)| Choice { option: option.to_string(), effect }).into();
         let plan = without_spec_hashes(plan);
-        return out
-            .json(&json!({ "change": ticket.change, "outcome": "not-started", "plan": plan, "choices": choices }));
+        return out.json(&ResumeOffer { change: &ticket.change, outcome: "not-started", plan, choices });
     }
     let mut document = steps(session, entry, record);
     for (at, step) in plan.active() {

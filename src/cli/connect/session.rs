@@ -253,11 +253,11 @@ impl Session {
     /// Returns the group's pin document in force; empty if there is none.
     pub async fn pins_in_force(&self, world: &mut World, group: &GroupKey) -> Result<String, Failure> {
         self.need_journal(world).await?;
-        let want = world.history(group).pins().err().map(|change| FactQuery::Record(change.to_owned()));
+        let want = world.pins(group).err().map(|change| FactQuery::Record(change.to_owned()));
         if let Some(want) = want {
             self.cluster.learn(&[want].into(), world, &mut Facts::default()).await?;
         }
-        Ok(world.history(group).pins().ok().flatten().unwrap_or_default().to_owned())
+        Ok(world.pins(group).ok().flatten().unwrap_or_default().to_owned())
     }
 }
 

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::{NeededImage, needed_image_queries, needed_images};
 use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
 use pinnace_core::journal::SpecOutline;
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::report::needed_images::{NeededImage, needed_image_queries, needed_images};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{KeepOutput, KeptImage};
 use pinnace_core::world::{World, selector};
-use serde_json::json;
 
 use super::outdated::services;
 use crate::cli::args::SurveyArgs;
@@ -38,10 +38,8 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         }
     }
     if asked.json {
-        let image = |(image, one): (&String, &NeededImage)| json!({ "image": image, "runs": one.runs, "services": one.services, "tags": one.tags });
-        session
-            .out
-            .json(&json!({ "images": all.iter().map(image).collect::<Vec<_>>(), "is_complete": gaps.is_empty() }));
+        let images = all.iter().map(|(image, need)| KeptImage { image, need }).collect();
+        session.out.json(&KeepOutput { images, is_complete: gaps.is_empty() });
     } else {
         for image in all.keys() {
             session.out.line(&clean(image));

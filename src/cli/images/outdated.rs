@@ -14,8 +14,8 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::time::{Time, age};
+use pinnace_core::wire::v1::{OutdatedEntry, OutdatedOutput};
 use pinnace_core::world::{World, selector};
-use serde_json::{Value, json};
 
 use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
@@ -87,24 +87,13 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let rows =
         survey(&session, &mut world, only, reach, |row| asked.details.then(|| row.offers.iter().collect())).await?;
     if asked.json {
-        let services: Vec<Value> = rows.iter().map(|row| as_json(row, &world)).collect();
-        session.out.json(&json!({ "cluster": session.name, "services": services }));
+        let services =
+            rows.iter().map(|row| OutdatedEntry::new(row, world.services.get(&row.service).map(GroupKey::of)));
+        session.out.json(&OutdatedOutput { cluster: &session.name, services: services.collect() });
     } else {
         print(&session, &rows, &world);
     }
     Ok(if rows.iter().any(|row| row.has_failed) { Exit::Trouble } else { Exit::Done })
-}
-
-fn as_json(row: &Outdated, world: &World) -> Value {
-    let tag = |level| row.offer(level).map(|offer| &offer.tag);
-    let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "commit": offer.commit, "changes_data": offer.changes_data });
-    let notes: Vec<_> = row.notes.iter().chain(&row.offer_notes).collect();
-    json!({
-        "name": row.name, "group": world.services.get(&row.service).map(GroupKey::of), "image": row.image, "moved": row.moved,
-        "patch": tag(Level::Patch), "minor": tag(Level::Minor), "major": tag(Level::Major),
-        "offers": row.offers.iter().map(offer).collect::<Vec<_>>(),
-        "unknown": row.why_no_versions(), "notes": notes, "built": row.built, "commit": row.commit, "base_outdated": row.base_is_old,
-    })
 }
 
 fn print(session: &Session, rows: &[Outdated], world: &World) {

@@ -6,7 +6,7 @@ use pinnace_core::image::registry::tags::{CandidateInput, CommitTags, DateReach,
 use pinnace_core::image::registry::{FEW_PULLS, Fact, FactQuery, Facts};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::time::age;
-use serde_json::json;
+use pinnace_core::wire::v1::{TagEntry, TagsOutput};
 
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::Session;
@@ -50,9 +50,13 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
     if asked.json {
-        let tag = |candidate: &TagCandidate| json!({ "tag": candidate.tag, "created": candidate.created(), "digest": candidate.digest, "also": candidate.also });
-        let tags: Vec<_> = all.iter().map(tag).collect();
-        session.out.json(&json!({ "repository": image.repository(), "tags": tags, "is_complete": !is_cut }));
+        let tags = all.iter().map(|one| TagEntry {
+            tag: &one.tag,
+            created: one.created(),
+            digest: one.digest.as_ref(),
+            also: &one.also,
+        });
+        session.out.json(&TagsOutput { repository: image.repository(), tags: tags.collect(), is_complete: !is_cut });
     } else {
         let mut table =
             Table::new(0, &[("TAG", Fit::Name), ("AGE", Fit::Whole), ("DIGEST", Fit::Whole), ("ALSO", Fit::Wrap)]);

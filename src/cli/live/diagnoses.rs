@@ -1,8 +1,8 @@
 //! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change.
 
-use pinnace_core::diagnosis::cause::diagnose;
-use pinnace_core::diagnosis::{Diagnosis, NextStep};
-use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::diagnosis::service_report::Attention;
+use pinnace_core::diagnosis::{Diagnosis, NextStep, ServiceReport};
+use pinnace_core::image::registry::Facts;
 use pinnace_core::report::incidents::Incident;
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::id::ServiceId;
@@ -18,16 +18,8 @@ pub const INDENT: usize = 2;
 /// Reads what the reports of these services need.
 pub async fn read(session: &Session, world: &mut World, ids: &[ServiceId]) -> Facts {
     let mut facts = Facts::default();
-    session.cluster.learn_reports(ids, world, &mut facts).await;
+    session.cluster.learn_reports(ids, Attention::Wrong, world, &mut facts).await;
     facts
-}
-
-/// Reads the causes of their last failures, also if they are well again.
-pub async fn read_failures(session: &Session, world: &mut World, ids: &[ServiceId], facts: &mut Facts) {
-    let unread = ids.iter().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
-    if session.cluster.learn(&unread, world, facts).await.is_ok() {
-        session.cluster.learn_causes(ids, world, facts).await;
-    }
 }
 
 /// Diagnoses the services at which a change failed, by name. The outcome of the change does not depend on it.
@@ -37,9 +29,11 @@ pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String,
     }
     let Ok(mut world) = session.cluster.world().await else { return Vec::new() };
     let mut facts = Facts::default();
-    read_failures(session, &mut world, ids, &mut facts).await;
+    session.cluster.learn_causes(ids, Attention::All, &mut world, &mut facts).await;
     let services = ids.iter().filter_map(|id| world.services.get(id));
-    services.filter_map(|service| Some((service.name.clone(), diagnose(&world, &facts, service)?))).collect()
+    let reports = services.map(|service| ServiceReport::of(&world, &facts, service));
+    let diagnosed = reports.filter(|report| report.diagnosis.is_some());
+    diagnosed.map(|report| (report.service.name.clone(), report.into_diagnosis())).collect()
 }
 
 /// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::cause::{blame, diagnose_node};
 use pinnace_core::diagnosis::running_logs;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::image::registry::Facts;
-use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::Summary;
 
 use pinnace_core::reference::digest_of;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
 use pinnace_core::diagnosis::circumstances::Circumstances;
@@ -10,7 +11,6 @@ use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::report::incidents::incidents;
-use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
 use pinnace_core::text::command::Command;
@@ -210,6 +210,11 @@ fn add_problems(document: &mut Document, session: &Session, world: &World, rows:
         } else {
             add_symptom(document, session, world, service, row)
         };
+        // Of a service that looks healthy, only what happened to it shows why it is blamed.
+        if report.fails() && !world.state(&service.id).is_trouble() {
+            let now = session.cluster.docker.clock().now();
+            lines.extend(Circumstances::of(world, &Facts::default(), service).brief_lines(now));
+        }
         let incident = incidents.iter().find(|incident| incident.head.service.id == service.id);
         lines.extend(incident.map(diagnoses::other_services).unwrap_or_default());
         document.labelled(INDENT, &lines);

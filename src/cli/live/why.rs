@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
 use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
-use pinnace_core::diagnosis::{Diagnosis, SuspectKind, concerns, health_check, running_logs};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check, running_logs};
 use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::incidents::{Incident, incidents};
 use pinnace_core::report::node_report::{describe_moves, node_report};
-use pinnace_core::report::service::ServiceReport;
 use pinnace_core::report::summary::{Status, old_version};
 use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
@@ -33,7 +33,7 @@ use super::{databases, diagnoses, measure, node_conditions, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
-use pinnace_core::diagnosis::cause;
+use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::swarm::Availability;
 
 /// The most nodes that are printed for people; JSON has all.
@@ -61,18 +61,14 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
-    if is_named {
-        diagnoses::read_failures(&session, &mut world, &meant, &mut facts).await;
-    }
     let query = measure::query_for_limits(&session, &world, &meant);
     measure::read(&session, &mut world, &query, all_nodes).await?;
     let mut services: Vec<Service> = world.members(&group).filter(|service| is_meant(service)).cloned().collect();
     services.retain(|service| {
         is_named
-            || !concerns::of(&world, service).is_empty()
             || waits_for_placement(&world, &service.id)
             || health_check::suspect(&world, service).is_some()
-            || cause::diagnose(&world, &facts, service).is_some()
+            || ServiceReport::of(&world, &facts, service).has_news()
     });
     services.sort_by_key(|service| {
         (!causes(&world).roots.contains_key(&service.id), !world.state(&service.id).is_trouble())
@@ -93,19 +89,19 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
     let ids: Vec<_> = services.iter().map(|service| service.id.clone()).collect();
-    session.cluster.learn_circumstances(&ids, &mut world).await;
+    session.cluster.learn_causes(&ids, Attention::All, &mut world, &mut facts).await;
     let now = session.cluster.docker.clock().now();
     let checks =
         futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
     let (mut views, mut is_wrong) = (Vec::new(), false);
-    let mut document = Document::default();
+    let (mut document, mut hinted) = (Document::default(), BTreeSet::new());
     let reports: Vec<_> = services.iter().map(|service| ServiceReport::of(&world, &facts, service)).collect();
     let incidents = incidents(&world, &reports);
     for (report, check) in reports.iter().zip(&checks) {
         let ServiceReport { service, mut diagnosis, concerns, next } = report.clone();
         let placement = diagnose(&world, service);
         let waits = !placement.pending.is_empty() || placement.has_no_node;
-        is_wrong |= waits || diagnosis.as_ref().is_some_and(|found| found.is_wrong);
+        is_wrong |= waits || report.has_failing_tasks(&world);
         // The table of nodes says it better.
         let is_in_table = diagnosis
             .as_ref()
@@ -122,7 +118,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             incident.alike.iter().chain([&incident.head]).any(|blamed| blamed.service.id == service.id)
         };
         let shared = incidents.iter().filter(|incident| !incident.alike.is_empty()).find(is_of);
-        let hint = shared.map_or(&next, |incident| &incident.next).clone();
+        // Services with one cause have one step.
+        let hint = shared
+            .map_or(&next, |incident| &incident.next)
+            .clone()
+            .filter(|hint| hint.command.is_none() || hinted.insert(hint.line()));
         let circumstances = Circumstances::of(&world, &facts, service);
         document.gap();
         if !(waits && is_in_table) {

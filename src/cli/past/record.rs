@@ -7,10 +7,10 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::{GroupKey, Probe};
+use pinnace_core::wire::v1::KeptRelease;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::StartRefusal;
-use serde_json::json;
 
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
@@ -31,7 +31,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     releases::report_loss(&session, &world, group.and(groups.first()).map(|(group, _)| group)).await;
     let settled = session.config.settings.settle();
 
-    let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
+    let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new(), releases: None };
     let mut unprobed = Vec::new();
     let stores_releases = stores_releases(&session).await;
     let mut released = Vec::new();
@@ -78,12 +78,9 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     }
     if json {
         report.unstable.append(&mut unprobed);
-        let mut output = json!(report);
-        if stores_releases {
-            output["releases"] =
-                released.iter().map(|(group, number)| json!({ "group": group, "number": number })).collect();
-        }
-        session.out.json(&output);
+        let kept = released.iter().map(|(group, number)| KeptRelease { group: group.to_string(), number: *number });
+        report.releases = stores_releases.then(|| kept.collect());
+        session.out.json(&report);
         return Ok(Exit::Done);
     }
     for seen in &report.recorded {

@@ -46,7 +46,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;
     let period = Period::until(clock.now(), since, offset());
-    let mut report = Handover::new(&session.name, &world, &facts, only, period);
+    let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs);
     if args.logs {
         report.logs = logs(&session, &mut world, only, period).await?;
     }

@@ -5,9 +5,9 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{KeptRelease, ReleasesEnabled, ReleasesRemoved};
 use pinnace_core::world::World;
 use pinnace_engine::docker::KEY_SERVICE;
-use serde_json::json;
 
 use crate::cli::args::RemovalArgs;
 use crate::cli::connect::cluster_guard::admit_journal_write;
@@ -46,13 +46,13 @@ pub(super) async fn enable(
     let mut waiting = Vec::new();
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
-            Some(release) if json => kept.push(json!({ "group": group, "number": release.number })),
+            Some(release) if json => kept.push(KeptRelease { group: group.to_string(), number: release.number }),
             Some(release) => session.out.success(&clean(&format!("{group}: kept as release {}", release.number))),
             None => waiting.push(group.to_string()),
         }
     }
     if json {
-        session.out.json(&json!({ "enabled": true, "keep": keep, "releases": kept, "not_stored": waiting }));
+        session.out.json(&ReleasesEnabled { enabled: true, keep, releases: kept, not_stored: waiting });
     } else if !waiting.is_empty() {
         let names = clean(&join_names(&waiting, 10));
         session
@@ -76,7 +76,7 @@ pub(super) async fn disable(
     }
     let removed = docker.disable_releases().await?;
     if json {
-        session.out.json(&json!({ "enabled": false, "removed": removed }));
+        session.out.json(&ReleasesRemoved { enabled: Some(false), removed });
     } else {
         session.out.success(&format!("releases are disabled; {} removed", counted(removed, "release")));
     }
@@ -109,7 +109,7 @@ pub(super) async fn remove(
         docker.drop_release(group, number).await?;
     }
     if json {
-        session.out.json(&json!({ "removed": numbers.len() }));
+        session.out.json(&ReleasesRemoved { enabled: None, removed: numbers.len() });
     } else {
         session.out.success(&format!("{what} removed"));
     }

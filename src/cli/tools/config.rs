@@ -4,10 +4,10 @@ use std::io::Write as _;
 
 use pinnace_core::settings::ClusterSettings;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::wire::v1::{ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput};
 use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
 use serde::Serialize;
-use serde_json::json;
 
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
@@ -37,7 +37,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let mut made = std::fs::File::create_new(&file).map_err(cannot)?;
     made.write_all(CONFIG_TEMPLATE.as_bytes()).map_err(cannot)?;
     if json {
-        cli.out.json(&json!({ "configuration": shown.to_string() }));
+        cli.out.json(&ConfigInitOutput { configuration: shown.to_string() });
     } else {
         cli.out.success(&format!("wrote {shown}: every key is explained, and none is set"));
     }
@@ -64,11 +64,11 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let mistakes = warnings.len() + unusable.len();
     let exit = if mistakes == 0 { Exit::Done } else { Exit::Trouble };
     if json {
-        let others = unusable.iter().map(|(message, hint)| json!({ "message": message, "hint": hint }));
-        let all: Vec<_> = warnings.iter().map(|warning| json!(warning)).chain(others).collect();
+        let others = unusable.iter().map(|(message, hint)| ConfigMistake::Unusable { message, hint });
+        let all: Vec<_> = warnings.iter().map(ConfigMistake::InFile).chain(others).collect();
         let (file, read_only) =
             (file.exists().then(|| file.display().to_string()), config.settings.locked_by.is_some());
-        cli.out.json(&json!({ "configuration": file, "mistakes": all, "read_only": read_only }));
+        cli.out.json(&ConfigCheckOutput { configuration: file, mistakes: all, read_only });
         return Ok(exit);
     }
     for warning in &warnings {
@@ -103,7 +103,7 @@ pub fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
         let [keymaps, themes, contracts] =
             ["keymaps", "themes", "contracts"].map(|kind| folder.join(kind).display().to_string());
         let (file, state) = (file.display().to_string(), state_folder().map(|state| state.display().to_string()));
-        cli.out.json(&json!({ "configuration": file, "keymaps": keymaps, "themes": themes, "contracts": contracts, "state": state }));
+        cli.out.json(&ConfigPathsOutput { configuration: file, keymaps, themes, contracts, state });
         return Ok(Exit::Done);
     }
     let exists = |path: &std::path::Path| if path.exists() { "" } else { "does not exist" }.to_owned();

@@ -1,6 +1,7 @@
 //! Tests of the whole program on the simulated swarm under tokio's paused clock. The verbs run in this process, over
 //! connections that a hook can cut, and days of waiting take no real time.
 
+mod agreement;
 mod careful;
 mod causes;
 mod changes;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::NextStep;
-use super::erring::{Erring, describe_stopped, stopped_work};
+use super::cause::erring::{Erring, describe_stopped, stopped_work};
 use super::next_step::{free_space, step};
 use crate::history::evidence;
 use crate::image::registry::FactQuery;

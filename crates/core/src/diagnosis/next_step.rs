@@ -39,6 +39,15 @@ pub(super) fn step(text: impl AsRef<str>, command: Command) -> NextStep {
     NextStep { command: Some(command), ..advice(text) }
 }
 
+/// Returns the step for a service that is to blame: its remedy, or else a look at its log.
+pub(super) fn mend_root(name: &str, remedy: Option<Command>) -> NextStep {
+    match remedy {
+        Some(command @ Command::Scale(..)) => step(format!("start {name} again"), command),
+        Some(command) => step(format!("roll {name} back"), command),
+        None => step("read the log", Command::Logs(name.to_owned())),
+    }
+}
+
 pub(super) fn free_space(nodes: &str) -> NextStep {
     advice(format!("free space on {nodes}; `docker system df` there shows what uses it"))
 }

@@ -60,8 +60,11 @@ pub(crate) fn blame_queries<'a>(
     if deployed.iter().any(|service| world.state(&service.id).is_trouble()) {
         deployed = lately_deployed(world, deployed);
     }
+    // Whoever names one service is told if another is to blame.
+    let is_alone = deployed.len() == 1;
+    deployed.retain(|service| (is_alone || service.has_new_revision()) && runs(world, service));
     let mut all = BTreeMap::new();
-    for service in deployed.into_iter().filter(|service| service.has_new_revision() && runs(world, service)) {
+    for service in deployed {
         all.extend(world.clients_of(service).take(BUDGET).chain([service]).map(|service| (&service.id, service)));
     }
     queries(world, &all.into_values().collect::<Vec<_>>())

@@ -24,8 +24,8 @@ pub use events::health_watch::HealthWatch;
 pub use events::node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
 pub(crate) use events::service_update::{MAYBE_CONTROL_PLANE, likely_client};
 pub use events::{external_deploy_detection, recording};
-pub use evidence::revisions::{RevisionChange, changed_since_good, offered, revisions};
-pub(crate) use evidence::revisions::{has_own_trouble, is_failing, last_good, only_in_previous_spec, revision_of};
+pub(crate) use evidence::revisions::{has_own_trouble, is_failing, revision_of};
+pub use evidence::revisions::{offered, revisions};
 pub(crate) use evidence::{Outages, claimed_by, is_known_beside_journal, last_healthy, ran_here};
 pub use evidence::{Reversal, RolledBack, evidence, failed_here};
 pub use images::image_cache::describe;
@@ -49,8 +49,8 @@ pub use targets::default::{TargetSearch, undoes_rollback};
 pub(crate) use targets::default::{
     before_last_change, default_target, earlier_image, is_mended_by_docker, last_resort,
 };
-pub(crate) use targets::earlier_orders::earlier_orders;
-pub use targets::needed_images::{NeededImage, needed_image_queries, needed_images};
+pub use targets::last_worked::{RevisionChange, changed_since_good};
+pub(crate) use targets::last_worked::{only_in_previous_spec, worked_with_other_parts};
 pub use targets::part_names::NamedPart;
 pub use targets::revision_list::{newest_first, offers_parts, revision_list};
 pub(crate) use targets::rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};

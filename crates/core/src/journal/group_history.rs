@@ -300,7 +300,7 @@ impl GroupHistory {
     /// or if its record does not exist.
     ///
     /// `Err` holds the id of a change whose record must be read first.
-    pub fn pins(&self) -> Result<Option<&str>, &ChangeId> {
+    pub(crate) fn pins(&self) -> Result<Option<&str>, &ChangeId> {
         let Some(entry) = self.in_force() else { return Ok(None) };
         match &entry.record {
             Some(record) => Ok(record.plan.pins_after.as_deref()),

@@ -41,7 +41,7 @@ impl<'a> Inputs<'a> {
         let group = goal.group();
         let history = world.history(group);
         let kind = kind_of(goal, history);
-        let pins = history.pins().ok().flatten().filter(|_| kind != PlanKind::Nodes);
+        let pins = world.pins(group).ok().flatten().filter(|_| kind != PlanKind::Nodes);
         let mut in_force = pins.map(pins::read).unwrap_or_default();
         if let (Goal::Pins { text, set, .. }, GroupKind::Database) = (goal, group.kind) {
             in_force = pinning::with_cleared_spec_pins(world, group, in_force, &pins::read(text), set);

@@ -7,13 +7,13 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::incidents::{Incident, incidents};
-use super::service::ServiceReport;
 use super::summary::{Status, old_version};
 use crate::change::ChangeState;
+use crate::diagnosis::ServiceReport;
+use crate::diagnosis::cause::erring::Erring;
 use crate::diagnosis::cause::{causes, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, Concern, ConcernKind};
-use crate::diagnosis::erring::Erring;
 use crate::diagnosis::running_logs;
 use crate::history::{Episode, HistoryEntry, episodes, incident_entries, node_conditions, returned, unread};
 use crate::image::registry::{FactQuery, Facts};
@@ -140,7 +140,7 @@ pub fn last_crash<'a>(world: &'a World, service: &'a Service, period: Period) ->
 }
 
 impl Handover {
-    pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Self {
+    pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: bool) -> Self {
         let subject = match only {
             None => cluster.to_owned(),
             Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
@@ -151,7 +151,7 @@ impl Handover {
             cluster: clean(&subject),
             since: period.since,
             until: period.now,
-            wrong: wrong(world, facts, only, period),
+            wrong: wrong(world, facts, only, period, quotes),
             unread_logs: running_logs::unread(world, services(world, only)),
             open: open(world, only, period),
             ..Self::default()
@@ -293,7 +293,7 @@ fn conditions(world: &World, node: &Node, now: Time) -> String {
     format!("node {}: {}", node.hostname, all.join("; "))
 }
 
-fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<String> {
+fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: bool) -> Vec<String> {
     let mut all = Vec::new();
     if let ConnectionState::Lost { why, .. } = &world.link {
         all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
@@ -313,7 +313,9 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
         services(world, only).filter(is_root).filter(|root| listed.iter().all(|other| other.id != root.id));
     listed.splice(..0, quiet_roots.collect::<Vec<_>>());
     let reports: Vec<_> = listed.into_iter().map(|service| ServiceReport::of(world, facts, service)).collect();
-    all.extend(incidents(world, &reports).iter().map(|incident| describe_incident(world, facts, incident, period)));
+    all.extend(
+        incidents(world, &reports).iter().map(|incident| describe_incident(world, facts, incident, period, quotes)),
+    );
     for service in services(world, only) {
         all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name)));
         let back = returned::of(world, &GroupKey::of(service), service);
@@ -324,8 +326,14 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period) -> Vec<St
     all.iter().map(|item| clean(item)).collect()
 }
 
-/// The most important comes first: an item is cut at its end.
-fn describe_incident(world: &World, facts: &Facts, incident: &Incident<'_, '_>, period: Period) -> String {
+/// The most important comes first: an item is cut at its end. The error is a line of a log, which a handover `quotes` only on request.
+fn describe_incident(
+    world: &World,
+    facts: &Facts,
+    incident: &Incident<'_, '_>,
+    period: Period,
+    quotes: bool,
+) -> String {
     let Incident { head, alike, affected, next } = incident;
     let names = |reports: &[&ServiceReport<'_>]| {
         let name = |service: &Service| format!("{} ({})", service.name, Status::of(world, service).word);
@@ -338,16 +346,22 @@ fn describe_incident(world: &World, facts: &Facts, incident: &Incident<'_, '_>, 
         Some(command) => format!("Next: {} ({})", next.text, command.line()),
         None => format!("Next: {}", next.text),
     }));
-    if head.fails() {
-        let around = Circumstances::of(world, facts, head.service).without_log();
-        let events = around.events.iter().filter(|event| event.at >= period.since);
-        let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
-        parts.extend(around.places.iter().chain(&around.facts).cloned().chain(events));
-    }
+    let error = [head].into_iter().chain(affected).find_map(|report| error_of(world, report));
+    parts.extend(error.filter(|_| quotes).map(|error| format!("Error: {error}")));
+    let around = Circumstances::of(world, facts, head.service).without_log();
+    let events = around.events.iter().filter(|event| event.at >= period.since);
+    let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
+    // The facts about a service that runs are its concerns.
+    parts.extend(around.places.iter().chain(around.facts.iter().filter(|_| head.fails())).cloned().chain(events));
     parts.join(". ")
 }
 
-/// The error is a line of a log, which a handover has only on request.
+fn error_of<'a>(world: &'a World, report: &'a ServiceReport<'_>) -> Option<&'a String> {
+    let crash =
+        report.diagnosis.as_ref().filter(|found| found.quotes_error).and_then(|found| found.last_words.as_ref());
+    crash.or(world.recurring_error(&report.service.id).map(|error| &error.words.text))
+}
+
 fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -> String {
     let ServiceReport { service, diagnosis, concerns, .. } = report;
     let state = Status::of(world, service).word;

@@ -1,11 +1,10 @@
 //! The services whose trouble has one cause, with the one step that ends it.
 
-use super::service::ServiceReport;
-use crate::diagnosis::cause::causes;
-use crate::diagnosis::erring::Erring;
+use crate::diagnosis::ServiceReport;
+use crate::diagnosis::cause::root_cause;
 use crate::diagnosis::{NextStep, SuspectKind};
 use crate::history::Together;
-use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
+use crate::swarm::{GroupKey, GroupKind, ServiceId};
 use crate::text::command::Command;
 use crate::world::World;
 
@@ -34,7 +33,8 @@ pub fn incidents<'r, 'a>(world: &World, reports: &'r [ServiceReport<'a>]) -> Vec
     let mut victims = Vec::new();
     let mut all: Vec<Incident<'r, 'a>> = Vec::new();
     for &report in &wrong {
-        match culprit(world, report.service).filter(|id| wrong.iter().any(|other| other.service.id == *id)) {
+        let culprit = root_cause(world, report.service).map(|(root, _)| root.id.clone());
+        match culprit.filter(|id| wrong.iter().any(|other| other.service.id == *id)) {
             Some(culprit) => victims.push((report, culprit)),
             None => add_blamed(world, &mut all, report),
         }
@@ -62,12 +62,6 @@ fn add_blamed<'r, 'a>(world: &World, all: &mut Vec<Incident<'r, 'a>>, report: &'
     incident.alike.push(report);
     let command = Command::rollback(&GroupKey::of(report.service).to_string());
     incident.next = Some(NextStep { text: "roll them back".to_owned(), command: Some(command) });
-}
-
-/// Returns the other service that is blamed for the crashes or the errors of one.
-fn culprit(world: &World, service: &Service) -> Option<ServiceId> {
-    let root = causes(world).roots.iter().find(|(_, root)| root.victims.contains(&service.id));
-    root.map(|(id, _)| id.clone()).or_else(|| Some(Erring::of(world, service)?.server()?.id.clone()))
 }
 
 fn share_a_deploy(world: &World, one: &ServiceReport<'_>, other: &ServiceReport<'_>) -> bool {

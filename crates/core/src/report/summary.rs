@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use crate::diagnosis::cause::{Symptom, blame, causes, diagnose};
+use crate::diagnosis::cause::erring::{Erring, describe_recovery};
+use crate::diagnosis::cause::{Symptom, blame, causes};
 use crate::diagnosis::concerns::{self, ConcernKind};
-use crate::diagnosis::erring::{Erring, describe_recovery};
-use crate::diagnosis::{Diagnosis, DiagnosisSuspect, SuspectKind};
+use crate::diagnosis::{Diagnosis, DiagnosisSuspect, ServiceReport, SuspectKind};
 use crate::history::edit_word;
 use crate::image::registry::{Fact, Facts};
 use crate::reference::{apart, same};
@@ -181,7 +181,8 @@ fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option
     let health = world.health(&service.id)?;
     let has_failures = health.state.is_trouble() && world.knows_history(&service.id);
     let is_diagnosed = has_failures || causes(world).roots.contains_key(&service.id);
-    let diagnosis = is_diagnosed.then(|| diagnose(world, facts, service)).flatten().unwrap_or_default();
+    let diagnosis =
+        if is_diagnosed { ServiceReport::of(world, facts, service).into_diagnosis() } else { Diagnosis::default() };
 
     if !diagnosis.victims.is_empty() {
         let prefix = format!("{}_", GroupKey::of(service).name);
@@ -201,6 +202,11 @@ fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option
         let erring = Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors);
         let Some(erring) = erring else { return Some(Explanation::sentence(concern.text)) };
         let error = &erring.error.words.text;
+        if let Some(server) = erring.server_name() {
+            return Some(
+                Explanation::sentence(clean(&format!("likely because of {server}"))).with(Some(&clean(error))),
+            );
+        }
         return Some(Explanation { brief: clean(error), full: erring.with_origin(error), is_error: true, at: None });
     }
     let trouble = world.membership(service).and_then(|member| member.trouble);

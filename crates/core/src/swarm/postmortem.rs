@@ -56,12 +56,26 @@ pub struct LastWords {
     pub(crate) addresses: Vec<(HostName, String)>,
     /// Those of [`Self::ips`] that are in the task's networks, each with the service whose running task has it.
     pub owners: BTreeMap<Ipv4Addr, Option<ServiceId>>,
+    /// The addresses that all lines of its kind could not use, each with the service and the node of the running task that has it.
+    pub calls: Calls,
 }
+
+pub type Calls = BTreeMap<Ipv4Addr, Option<(ServiceId, NodeId)>>;
+
+/// The most addresses that are kept for one kind of line.
+pub(crate) const MOST_CALLS: usize = 64;
 
 impl LastWords {
     /// For a text that names no host and no variable.
     pub(crate) fn of(text: &str, topic: Topic) -> Self {
         Self { text: text.to_owned(), excerpt: vec![text.to_owned()], topic, ..Self::default() }
+    }
+
+    /// Adds the addresses of earlier lines.
+    pub(crate) fn add_calls(&mut self, earlier: &Calls) {
+        for (address, task) in earlier.iter().take(MOST_CALLS.saturating_sub(self.calls.len())) {
+            self.calls.entry(*address).or_insert_with(|| task.clone());
+        }
     }
 
     /// Returns the numeric addresses that it could not use.

@@ -56,6 +56,8 @@ pub struct Task {
     pub container: Option<ArcStr>,
     /// The ports that its node publishes for it alone; `None` for none.
     pub host_ports: Option<Arc<[PublishedPort]>>,
+    /// The version index of its last write. The managers count all their writes in one series.
+    pub index: u64,
     /// The time of creation, by the engine's clock.
     pub created: Option<Time>,
     /// The time at which the task entered its state.

@@ -1,21 +1,32 @@
 //! Version 1 of the JSON formats: plan, record, status, history and image information.
 
+mod changes;
 mod image_search;
+mod images;
 mod inspect;
 mod inspection;
 mod pending;
 mod releases;
+mod tools;
 mod wait;
 
+pub use changes::{
+    ChangeOutput, Choice, DeployOutput, EndedChangeOutput, NewErrorEntry, RepairEntry, ResumeOffer, StepCheck,
+    StepFailure, StepNote, StepTime, UnstartedOutput, UpdateOffer,
+};
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
+pub use images::{KeepOutput, KeptImage, OfferEntry, OutdatedEntry, OutdatedOutput, TagEntry, TagsOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
 pub use pending::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
     WhyMovedTask, WhyNode, WhyOutput,
 };
-pub use releases::{ReleaseEntry, ReleaseEntryService, ReleasesOutput, SkippedEntry};
+pub use releases::{
+    KeptRelease, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
+};
 use serde::{Deserialize, Serialize};
-pub use wait::{WaitFailure, WaitOutput};
+pub use tools::{CheckOutput, CodeEntry, ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput};
+pub use wait::{VerifiedSite, WaitFailure, WaitOutput};
 
 pub use crate::change::ChangeRecord;
 use crate::diagnosis::concerns::Concern;
@@ -423,6 +434,9 @@ pub struct ExternalDeployReport {
     /// The names of services whose image is not known, but which have not run without trouble for long enough, or
     /// did not pass their probe.
     pub unstable: Vec<String>,
+    /// The releases that were stored now; absent unless the swarm keeps releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub releases: Option<Vec<KeptRelease>>,
 }
 
 /// The output of `pinnace journal check --json` and `pinnace journal repair --json`.

@@ -28,14 +28,18 @@ pub struct Causes {
 impl Causes {
     /// Iterates over all roots and victims.
     pub fn services(&self) -> impl Iterator<Item = &ServiceId> {
-        self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain([id])).chain(self.nodes.values().flatten())
+        let of_roots = self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain(&root.erring).chain([id]));
+        of_roots.chain(self.nodes.values().flatten())
     }
 }
 
 /// A service at the end of a chain of services that use each other.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Root {
+    /// The services that are in trouble because of it.
     pub victims: Vec<ServiceId>,
+    /// Those that keep running, and log errors because of it.
+    pub erring: Vec<ServiceId>,
     /// Its rollback, or the scaling that starts it again.
     pub remedy: Option<Command>,
 }

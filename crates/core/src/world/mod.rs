@@ -455,6 +455,15 @@ impl World {
         gone.map(|step| (entry, step)).collect()
     }
 
+    /// Returns the pin document in force; `Err` holds the id of a change whose record must be read first. The journal outlives a
+    /// stack, but its pins do not: they end once no service is left from the time of their change.
+    pub fn pins(&self, group: &GroupKey) -> Result<Option<&str>, &ChangeId> {
+        let history = self.history(group);
+        let set = history.in_force().and_then(|entry| entry.ticket.written).filter(|_| self.services_read);
+        let is_removed = |set: Time| self.members(group).all(|service| service.created > Some(set));
+        if group.kind == GroupKind::Stack && set.is_some_and(is_removed) { Ok(None) } else { history.pins() }
+    }
+
     /// Counts the missing services of these groups again.
     fn count_missing<'a>(&mut self, groups: impl IntoIterator<Item = &'a GroupKey>) {
         for group in groups {

@@ -240,6 +240,14 @@ impl World {
         self.running_log(service)?.ongoing()
     }
 
+    /// Lists the services that an error marks, by name.
+    pub(crate) fn erring(&self) -> Vec<&Service> {
+        let marked = self.running_logs.by_service.iter().filter(|(_, log)| log.ongoing().is_some());
+        let mut all: Vec<&Service> = marked.filter_map(|(id, _)| self.services.get(id)).collect();
+        all.sort_by_key(|service| &service.name);
+        all
+    }
+
     /// Returns whether its tasks keep logging an error that came with their revision, or with one that this failed to fix.
     pub(crate) fn errs_since_deploy(&self, service: &ServiceId) -> bool {
         let Some(log) = self.running_log(service) else { return false };

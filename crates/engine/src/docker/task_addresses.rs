@@ -14,6 +14,8 @@ use super::client::{Docker, filters};
 struct AttachedTask {
     #[serde(rename = "ServiceID")]
     service: String,
+    #[serde(rename = "NodeID")]
+    node: String,
     #[serde(rename = "NetworksAttachments")]
     attachments: Vec<Attachment>,
 }
@@ -31,23 +33,34 @@ impl AttachedTask {
             .flat_map(|joined| joined.addresses.iter().flatten())
             .filter_map(|text| text.parse().ok())
     }
+
+    fn has(&self, ip: Ipv4Addr) -> bool {
+        self.addresses().any(|address| address.addr() == ip)
+    }
 }
 
 impl Docker {
     /// Fills in the owners of the addresses in a task's networks. If the tasks cannot be listed, they stay unknown.
-    pub(super) async fn find_owners(&self, task: &Value, words: &mut LastWords) {
+    pub(super) async fn find_owners(&self, task: &Value, mut all: Vec<&mut LastWords>) {
         let own = AttachedTask::deserialize(task).unwrap_or_default();
-        let inner: Vec<Ipv4Addr> =
-            words.ips().into_iter().filter(|ip| own.addresses().any(|subnet| subnet.contains(ip))).collect();
-        if inner.is_empty() {
+        let is_inner = |ip: &Ipv4Addr| own.addresses().any(|subnet| subnet.contains(ip));
+        for words in &mut all {
+            words.calls.retain(|ip, _| !own.has(*ip));
+        }
+        if !all.iter().any(|words| words.ips().iter().chain(words.calls.keys()).any(is_inner)) {
             return;
         }
 
         let path = format!("/tasks?{}", filters(&[("desired-state", &["running"])]));
         let Ok(tasks) = self.get::<Vec<AttachedTask>>("reading the addresses of tasks", &path).await else { return };
-        for ip in inner {
-            let owner = tasks.iter().find(|task| task.addresses().any(|address| address.addr() == ip));
-            words.owners.insert(ip, owner.map(|task| task.service.as_str().into()));
+        let owner = |ip: Ipv4Addr| tasks.iter().find(|task| task.has(ip));
+        for words in all {
+            for ip in words.ips().into_iter().filter(is_inner) {
+                words.owners.insert(ip, owner(ip).map(|task| task.service.as_str().into()));
+            }
+            for (ip, place) in &mut words.calls {
+                *place = owner(*ip).map(|task| (task.service.as_str().into(), task.node.as_str().into()));
+            }
         }
     }
 }

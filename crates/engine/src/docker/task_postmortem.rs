@@ -50,7 +50,7 @@ impl Docker {
         }
         if status["State"] != "running" {
             if let Ok(Some(words)) = &mut found.last_words {
-                self.find_owners(&task, words).await;
+                self.find_owners(&task, vec![words]).await;
             }
             if let Some(id) = container {
                 // Only a kill is worth a login to another node.
@@ -72,10 +72,7 @@ impl Docker {
         let task = self.get::<Value>("reading a task", &format!("/tasks/{}", encoded(id))).await?;
         let (variables, command) = to_mask(&task["Spec"]["ContainerSpec"]);
         let mut activity = count(&variables, &command);
-        let examples: Vec<_> = activity.examples_mut().collect();
-        for words in examples {
-            self.find_owners(&task, words).await;
-        }
+        self.find_owners(&task, activity.examples_mut().collect()).await;
         Ok(activity)
     }
 

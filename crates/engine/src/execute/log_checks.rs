@@ -1,7 +1,7 @@
 //! What the logs of a change's services show: errors that a deploy has brought, and errors that a repair has not ended.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand};
-use pinnace_core::diagnosis::erring::Purpose;
+use pinnace_core::diagnosis::cause::erring::Purpose;
 use pinnace_core::plan::{Plan, PlanKind, StepState};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;

@@ -215,11 +215,20 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
 async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -> Result<(), StartRefusal> {
     let (mut world, now) = (World::default(), cluster.docker.clock().now());
     world.apply(Observation::Tickets(tickets), now);
-    let unread = world.history(&plan.group).pins().err().cloned();
+    let unread = world.pins(&plan.group).err().cloned();
     if let Some(change) = unread {
         world.apply(cluster.journal.observe_record(&change).await.map_err(StartRefusal::Fault)?, now);
     }
-    if world.history(&plan.group).pins() == Ok(plan.pins_before.as_deref()) {
+    // They may have ended with their stack.
+    if plan.pins_before.is_none() && world.pins(&plan.group) != Ok(None) {
+        world.apply(
+            Observation::Services(
+                cluster.world().await.map_err(StartRefusal::Fault)?.services.values().cloned().collect(),
+            ),
+            now,
+        );
+    }
+    if world.pins(&plan.group) == Ok(plan.pins_before.as_deref()) {
         return Ok(());
     }
     let by = world.history(&plan.group).newest().map(|newest| newest.ticket.labels.by.clone()).unwrap_or_default();

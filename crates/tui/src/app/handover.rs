@@ -47,7 +47,8 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
         return;
     }
     let one = &state.model.clusters[cluster];
-    let text = Handover::new(one.title(), &one.world, &one.facts, None, period(state)).markdown(state.model.offset);
+    let text =
+        Handover::new(one.title(), &one.world, &one.facts, None, period(state), false).markdown(state.model.offset);
     let dialog = TextDialog::new(TITLE.to_owned(), text.lines().map(str::to_owned).collect());
     let copy = Copyable { what: "the report".to_owned(), text };
     copy_named(&mut state.model, &copy.text, &copy.what, "", effects);

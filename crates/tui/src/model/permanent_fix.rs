@@ -50,5 +50,5 @@ pub(crate) fn build(model: &Model, selection: &Selection<'_>) -> Result<Permanen
 }
 
 fn in_force<'a>(model: &'a Model, selection: &Selection<'_>) -> Result<Option<&'a str>, Unavailable> {
-    model.clusters[selection.cluster].world.history(selection.group()?).pins().map_err(|_| Unavailable::Reading)
+    model.clusters[selection.cluster].world.pins(selection.group()?).map_err(|_| Unavailable::Reading)
 }

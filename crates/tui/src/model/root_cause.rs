@@ -1,7 +1,6 @@
 //! The way back that `R` offers where another service is to blame.
 
 use pinnace_core::diagnosis::cause::{causes, root_cause, way_before_last_deploy};
-use pinnace_core::diagnosis::erring::Erring;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, Service, member_of};
@@ -14,7 +13,7 @@ use crate::model::selection::Selection;
 
 pub(crate) struct RootOffer {
     pub goal: Goal,
-    /// The name of the service to blame.
+    /// What is rolled back: the service to blame, or its stop.
     pub name: String,
 }
 
@@ -22,13 +21,13 @@ pub(crate) struct RootOffer {
 pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffer> {
     let one = model.clusters.get(selection.cluster)?;
     let world = &one.world;
-    let (root, remedy) = server_of_erring(world, selection).or_else(|| root_of_failing(world, selection))?;
+    let (root, remedy) = shared_root(world, selection)?;
     let (group, scope) = selection.planned().ok()?;
     let its_group = GroupKey::of(root);
     let name = clean(&if its_group == group { member_of(root) } else { root.name.clone() });
     if let Command::Scale(_, count) = remedy {
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
-        return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name });
+        return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name: format!("{name}'s stop") });
     }
     if !matches!(way_before_last_deploy(world, &one.facts, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
         return None;
@@ -38,23 +37,17 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
     Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, name })
 }
 
-fn server_of_erring<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
-    let service = world.services.get(selection.service_id().ok()?)?;
-    let server = Erring::of(world, service)?.server_to_roll_back()?;
-    Some((server, Command::rollback(&server.name)))
-}
-
-fn root_of_failing<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
+fn shared_root<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
     let roots = &causes(world).roots;
     if roots.is_empty() {
         return None;
     }
     let (group, scope) = selection.planned().ok()?;
-    let members =
-        world.member_ids(&group).iter().filter_map(|id| world.services.get(id)).filter(|service| scope.holds(service));
-    let mut victims =
-        members.filter(|service| world.state(&service.id).is_trouble() && !roots.contains_key(&service.id));
+    let is_failing = |service: &Service| world.state(&service.id).is_trouble() && !roots.contains_key(&service.id);
+    let is_selected = |service: &Service| selection.service_id().is_ok_and(|id| *id == service.id);
+    let members = world.member_ids(&group).iter().filter_map(|id| world.services.get(id));
+    let mut victims = members.filter(|service| scope.holds(service) && (is_failing(service) || is_selected(service)));
     let (root, remedy) = root_cause(world, victims.next()?)?;
     let is_shared = victims.all(|other| roots.get(&root.id).is_some_and(|root| root.victims.contains(&other.id)));
-    is_shared.then_some((root, remedy))
+    is_shared.then_some((root, remedy?))
 }

@@ -187,7 +187,7 @@ impl<'a> Selection<'a> {
         match image.pins {
             PinDocRevision::None => PinOptions::default(),
             PinDocRevision::InForce => {
-                let text = world.history(group).pins().ok().flatten().unwrap_or_default();
+                let text = world.pins(group).ok().flatten().unwrap_or_default();
                 pins::read(text).rules_for(group, service)
             }
             PinDocRevision::Edited(doc) => doc.rules_for(group, service),

@@ -229,8 +229,8 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
     if history.unfinished().is_some() {
         return Err(Unavailable::Unfinished);
     }
-    history.pins().map_err(|_| Unavailable::Reading)?;
     let one = &model.clusters[selection.cluster];
+    one.world.pins(&group).map_err(|_| Unavailable::Reading)?;
     let accepts_returned = how == DriftResolution::Accept && one.returned.any_in(&one.world, &group, &scope);
     if !accepts_returned && due_images(model, selection).is_empty() {
         return Err(Unavailable::NoDrift);
@@ -293,7 +293,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
     let group = selection.group()?.clone();
     if selection.service.is_none() && group.kind == GroupKind::Database {
         let name = group.name.clone();
-        world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
+        world.pins(&group).map_err(|_| Unavailable::Reading)?;
         return Intent::update(vec![PinTarget { cluster, group, key: PinScope::Group }], name);
     }
     // Of a stack, the members of its Patroni cluster have one image.
@@ -398,7 +398,7 @@ pub(crate) fn pin_of(
     service: &Service,
 ) -> Result<PinTarget, Unavailable> {
     let world = &model.clusters[cluster].world;
-    let in_force = world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
+    let in_force = world.pins(&group).map_err(|_| Unavailable::Reading)?;
     // A pin of this service alone is replaced: one of another kind might be shadowed by it.
     let doc = pins::read(in_force.unwrap_or_default());
     let own =

@@ -1,7 +1,7 @@
 //! The key that takes the next step of a diagnosis.
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::{Diagnosis, NextStep, SuspectKind};
-use pinnace_core::report::service::ServiceReport;
 use pinnace_core::swarm::Service;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
@@ -87,6 +87,5 @@ pub(crate) fn describe(model: &Model, screen: &dyn Screen, next: &NextStep) -> S
 
 /// Diagnoses a service. One that runs may have a next step too.
 pub(crate) fn diagnosis(cluster: &ClusterState, service: &Service) -> Diagnosis {
-    let ServiceReport { diagnosis, next, .. } = ServiceReport::of(&cluster.world, &cluster.facts, service);
-    Diagnosis { next, ..diagnosis.unwrap_or_default() }
+    ServiceReport::of(&cluster.world, &cluster.facts, service).into_diagnosis()
 }

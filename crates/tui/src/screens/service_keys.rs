@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::erring::Erring;
+use pinnace_core::diagnosis::cause::erring::Erring;
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::{short, without_digest};
 use pinnace_core::swarm::{GroupKey, ServiceMode};

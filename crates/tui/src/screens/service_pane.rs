@@ -4,10 +4,10 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use pinnace_core::diagnosis::cause::erring::{Erring, describe_log};
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::concerns;
-use pinnace_core::diagnosis::erring::{Erring, describe_log};
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
@@ -235,7 +235,7 @@ fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<Labell
             clean(&format!("pinned to {due} · {}", drift.describe())),
         ));
     }
-    let pins = world.history(&group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let pins = world.pins(&group).ok().flatten().map(pins::read).unwrap_or_default();
     let is_pinned = facts.is_empty() && pins.effective(&group, service).is_some();
     let digest = digest_of(service.image()).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
     let text = dotted([

@@ -174,6 +174,7 @@ impl One {
             exit_code: None,
             container: None,
             host_ports: None,
+            index: 0,
             created: ago(seconds + 2),
             since: ago(seconds),
         });

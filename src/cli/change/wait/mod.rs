@@ -6,7 +6,7 @@ mod verify;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::diagnosis::erring::Purpose;
+use pinnace_core::diagnosis::cause::erring::Purpose;
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
@@ -19,7 +19,7 @@ use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::timeline::activity::LogCheck;
-use pinnace_core::wire::v1::{WaitFailure, WaitOutput};
+use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
 
@@ -27,7 +27,7 @@ use self::rows::{Row, WaitEnd, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
 use super::outcome_text::add_log_checks;
 use super::planning::{self, PlanWithInput};
-use super::result::{ON_ERRORS, new_errors_json};
+use super::result::ON_ERRORS;
 use super::{apply, progress_text};
 use crate::cli::args::{OnErrors, SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
@@ -82,7 +82,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         failures: Vec::new(),
         recorded: Vec::new(),
         rollback: serde_json::Value::Null,
-        new_errors: new_errors_json(&checks),
+        new_errors: NewErrorEntry::all(&checks),
         verified: verified.iter().map(verify::Verified::to_json).collect(),
         release: None,
     };

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use pinnace_core::rollout::may_route;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::wire::v1::VerifiedSite;
 use pinnace_engine::sites::{NamedSites, SiteCheck, SiteStanding};
-use serde_json::{Value, json};
 
 use crate::cli::change::progress_text;
 use crate::cli::connect::session::Session;
@@ -30,10 +30,10 @@ impl Verified {
         if let SiteEnd::Failed(problem) = &self.end { Some(problem) } else { None }
     }
 
-    pub fn to_json(&self) -> Value {
+    pub fn to_json(&self) -> VerifiedSite {
         let (SiteEnd::Passed(text) | SiteEnd::Unverified(text) | SiteEnd::Failed(Problem { why: text, .. })) =
             &self.end;
-        json!({ "url": self.name, "passed": matches!(self.end, SiteEnd::Passed(_)), "text": text })
+        VerifiedSite { url: self.name.clone(), passed: matches!(self.end, SiteEnd::Passed(_)), text: text.clone() }
     }
 
     pub fn add_to(&self, document: &mut Document) {

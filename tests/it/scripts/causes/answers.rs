@@ -75,7 +75,7 @@ async fn one_bad_deploy_is_one_incident_with_one_step() {
     }
     pass(40).await;
     let operator = incident.swarm.at("node-1");
-    for (verb, times) in [("status", 1), ("why", 3), ("report", 1)] {
+    for (verb, times) in [("status", 1), ("why", 1), ("report", 1)] {
         let said = operator.run(&[verb, "shop"]).await;
         let counts = ["pinnace rollback", "pinnace rollback stack/shop"].map(|step| said.out.matches(step).count());
         assert_eq!(counts, [times; 2], "{said:#?}");
@@ -149,4 +149,118 @@ async fn a_stack_is_stopped_and_started_by_its_name() {
         assert_eq!([0, 1].map(|at| status["services"][at]["running"].as_u64().unwrap()), running);
     }
     operator.run(&["scale", "blog=2"]).await.exit(2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cause_and_its_step_do_not_expire() {
+    let incident = Incident::deaf_redis().await;
+    let operator = incident.swarm.at("node-1");
+    pass(2 * 3600).await;
+    let found = diagnosis(&operator, WORKER).await;
+    assert_eq!(first_suspect(&found), ["service", REDIS], "{found}");
+    operator.run(&["rollback", REDIS]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_is_cleared_if_the_crashes_cannot_have_gone_on_since() {
+    let mut incident = Incident::of(SHOP);
+    incident.scale(WEB, 0);
+    incident.scale(API, 0);
+    incident.scale(WORKER, 1);
+    incident
+        .edit_container(WORKER, &json!({ "Env": ["REDIS_URL=redis://redis:6379", "QUEUE_URL=redis://redis:6380"] }));
+    incident.edit_container(REDIS, &json!({ "Env": ["PORT=6379"] }));
+    pass(2 * 86_400).await;
+    incident.deploy(REDIS, GOOD);
+    pass(3 * 3600).await;
+    // Without a change of its spec, it begins to use a port that nothing has.
+    incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().variable = "QUEUE_URL".to_owned());
+    incident.deploy("blog_site", GOOD);
+    pass(600).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
+    assert!(found["last_words"].as_str().unwrap().contains("6380"), "{found}");
+    assert_eq!(first_suspect(&found), ["unknown", ""], "{found}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_cursor_starts_on_the_head_of_the_incident() {
+    let incident = Incident::deaf_redis().await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    let is_on = |text: &str, row: &str| text.lines().any(|line| line.contains('▌') && line.contains(row));
+    desk.wait("the cursor on the server", 30, |text| is_on(text, " redis ")).await;
+
+    let mut incident = Incident::of(SHOP);
+    for service in [DOCS, "shop_files", WORKER] {
+        incident.deploy(service, CRASHING);
+    }
+    pass(40).await;
+    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
+    desk.wait("the cursor on the stack", 30, |text| is_on(text, "3 services fail since one deploy")).await;
+    desk.press("R");
+    desk.wait("its plan", 30, |text| text.contains("Roll back 3 services of shop")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_is_blamed_for_the_errors_of_a_client_heads_their_incident() {
+    let mut incident = Incident::of(SHOP);
+    incident.scale(API, 0);
+    incident.scale(WORKER, 0);
+    incident.scale(WEB, 0);
+    incident.release(GOOD, JOB, Some((900, "2026-01-01 10:00:00 ERROR redis refused the connection")));
+    pass(890).await;
+    incident.deploy(REDIS, DEAF);
+    pass(3600).await;
+    let operator = incident.swarm.at("node-1");
+    let status = operator.run(&["status", "shop"]).await;
+    assert!(status.has("shop_redis: likely why shop_docs fails") && status.has("affects"), "{status:#?}");
+    assert_eq!(status.out.matches("pinnace rollback").count(), 1, "{status:#?}");
+    assert!(status.has("shop_redis changed from 1.0.0 to 1.0.7"), "{status:#?}");
+    assert_eq!(rolled_back_by(&operator, &["shop"]).await, [REDIS]);
+    operator.run(&["why", "shop"]).await.exit(0);
+    let own = operator.run(&["rollback", DOCS, "--dry-run"]).await;
+    assert!(own.has("likely because of shop_redis") && own.has("pinnace rollback shop_redis"), "{own:#?}");
+    assert!(operator.run(&["report", "--logs"]).await.has("likely why shop_docs fails. It affects shop_docs"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn calls_that_all_fail_on_one_node_are_said_to() {
+    for (nodes, is_said) in [(1, true), (2, false)] {
+        let mut incident = Incident::of(SHOP);
+        let (_, tasks) = incident.swarm.ask("node-1", http::Method::GET, "/tasks", &[]).await;
+        let workers = incident.swarm.sim.with(|world| world.find_service(WORKER).unwrap().id.to_string());
+        let tasks: Vec<Value> = serde_json::from_str(&tasks).unwrap();
+        let called = tasks.iter().filter(|task| task["ServiceID"] == workers && task["DesiredState"] == "running");
+        let variables = called.take(nodes).enumerate().map(|(nth, task)| {
+            let address = task["NetworksAttachments"][0]["Addresses"][0].as_str().unwrap().split('/').next().unwrap();
+            format!("SIM_LOGS_EVERY_{nth}=1000 2026-01-01 10:00:00 ERROR connect ETIMEDOUT {address}:8080")
+        });
+        incident.edit_container(DOCS, &json!({ "Env": variables.collect::<Vec<_>>() }));
+        pass(60).await;
+        let said = incident.swarm.at("node-1").run(&["why", DOCS]).await;
+        assert_eq!(said.has("the failing calls all end on node-"), is_said, "{said:#?}");
+        assert!(said.has("ETIMEDOUT"), "{said:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_stack_leaves_no_pins_behind() {
+    let incident = Incident::of(SHOP);
+    let operator = incident.swarm.at("node-1");
+    let names = ["blog_redis", "blog_site"];
+    let specs = names.map(|name| incident.swarm.sim.with(|world| world.find_service(name).unwrap().spec.value.clone()));
+    operator.run(&["apply", "blog", "--pin", &format!("site={HUB}/app:{GOOD}")]).await.exit(0);
+    for (removed, has_pin) in [(1..2, true), (0..2, false)] {
+        pass(60).await;
+        for at in removed {
+            incident.swarm.sim.with(|world| world.remove_service(names[at])).unwrap();
+            incident.swarm.sim.with(|world| world.create_service(&specs[at], None)).unwrap();
+        }
+        pass(60).await;
+        for words in [&["pins", "blog"][..], &["status", "blog", "--json"]] {
+            let said = operator.run(words).await;
+            assert_eq!(said.has(GOOD), has_pin, "{said:#?}");
+        }
+    }
+    operator.run(&["apply", "blog", "--pin", &format!("redis={HUB}/app:{ALSO_GOOD}")]).await.exit(0);
+    assert!(!operator.run(&["pins", "blog"]).await.has(GOOD));
 }

@@ -6,6 +6,7 @@ use swarm_sim::{LogStyle, edit_service};
 
 use super::injection::{Cause, Truth};
 use super::*;
+use crate::scripts::agreement;
 use crate::scripts::random::number;
 use crate::scripts::random::sequence::Dice;
 
@@ -68,8 +69,8 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
     let truth = cause.truth(client);
     let nodes = if cause == Cause::NodeDown { &["node-1", "node-2"][..] } else { &["node-1", "node-2", "node-3"] };
     let mut is_wrong = false;
-    // The engine has the first failures, then only the events, then neither.
-    for (seconds, has_events) in [(25, true), (120 + dice.number(600), true), (10, false)] {
+    // The engine has the first failures, then only the events, for an hour too, then neither.
+    for (seconds, has_events) in [(25, true), (120 + dice.number(600), true), (3600, true), (10, false)] {
         if !has_events {
             for nth in 0..256 {
                 let label = format!("build={nth}");
@@ -87,6 +88,14 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
                 incident.note(&format!("WRONG for {victim}, {viewpoint:?}, exit {:?}: {found}", said.code));
             }
         }
+    }
+    let victim = truth.victims[0];
+    let stack = format!("stack/{}", victim.split('_').next().unwrap());
+    for other in
+        agreement::compare(&incident.swarm.at("node-1"), &stack, victim).await.into_iter().flat_map(|(_, wrong)| wrong)
+    {
+        is_wrong = true;
+        incident.note(&other);
     }
     is_wrong.then_some(incident.story)
 }

@@ -96,7 +96,7 @@ async fn errors_about_a_server_that_is_down_lead_to_its_cause() {
     pass(20).await;
     let operator = incident.swarm.at("node-1");
     let view = operator.run(&["why", "shop_docs", "--json"]).await.exit(0).json();
-    assert_eq!(view["services"][0]["next"]["command"], "pinnace why shop_redis");
+    assert_eq!(view["services"][0]["next"]["command"], "pinnace rollback shop_redis");
     assert_eq!(first_suspect(&diagnosis(&operator, REDIS).await), ["deploy", REDIS]);
 }
 

@@ -1,12 +1,15 @@
 //! Follows the services that a failing one uses to the root of its trouble, and asks the rules about each.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::complaint::Complaint;
 use super::prepare;
-use super::suspect::{Cause, Event, Link, Suspect, UsedService, decide};
+use super::suspect::{Cause, Link, Suspect, decide};
 use super::trouble::{Trouble, was_failing};
-use crate::history::{Deploy, last_deploy};
+use super::used_service::{Event, UsedService};
+use crate::history::{Deploy, Past};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, STACK, Service, ServiceMode, has_started};
@@ -34,31 +37,51 @@ impl<'a> Chain<'a> {
     pub fn suspects(&mut self, trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
         let mut found = own_suspects(trouble);
         // No other service is to blame for a program that never started.
-        if trouble.topic().is_own() || !trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) {
-            return found;
-        }
-        let named = trouble.named_services();
-        let names_host = !named.is_empty() || trouble.last_words().is_some_and(|words| !words.addresses.is_empty());
-        let services = if names_host { named } else { trouble.world.used_by(trouble.service).collect() };
-        let mut used = self.behind(trouble.world, trouble.service, services);
-        used.extend(gone(trouble).into_iter().filter(|gone| !names_host || trouble.misses(gone.name)));
-        // Of equal suspects, what is down comes first; then what can be undone, and the nearest in time.
-        used.sort_by_key(|used| Reverse((!used.event.is_change(), used.remedy.is_some(), used.at)));
-        for used in used {
-            if !found.iter().any(|known| matches!(&known.cause, Cause::Service(known) if known.name == used.name)) {
-                found.push(self.judge(trouble, used, names_host));
-            }
+        if trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) {
+            found.extend(self.servers(&Complaint::of_crashes(trouble)));
         }
         found
     }
 
-    fn judge(&mut self, trouble: &Trouble<'a>, used: UsedService<'a>, is_named: bool) -> Suspect<'a> {
-        let suspect = prepare::peer(trouble, &used, is_named).suspect(used);
-        if let (Cause::Service(used), Some(_)) = (&suspect.cause, suspect.link) {
-            let clients = prepare::other_clients(trouble, used).into_iter();
-            self.bystanders.extend(clients.filter(|client| trouble.world.is_serving(&client.id)));
+    /// Returns the suspects among the services that its error names, or else among those that its spec does.
+    pub fn servers(&mut self, complaint: &Complaint<'_, 'a>) -> Vec<Suspect<'a>> {
+        let Complaint { world, service, words, .. } = *complaint;
+        if complaint.topic().is_own() {
+            return Vec::new();
         }
-        suspect
+        let named = complaint.named_services();
+        let names_host = !named.is_empty() || words.is_some_and(|words| !words.addresses.is_empty());
+        let services = if names_host { named } else { world.used_by(service).collect() };
+        let mut used = self.behind(world, service, services);
+        used.extend(gone(complaint).into_iter().filter(|gone| !names_host || complaint.misses(gone.name)));
+        self.judge(complaint, used, names_host)
+    }
+
+    /// Returns the suspects among services that neither its error nor its spec names.
+    pub fn among(&mut self, complaint: &Complaint<'_, 'a>, services: Vec<&'a Service>) -> Vec<Suspect<'a>> {
+        let used = self.behind(complaint.world, complaint.service, services);
+        self.judge(&Complaint { words: None, ..*complaint }, used, false)
+    }
+
+    fn judge(
+        &mut self,
+        complaint: &Complaint<'_, 'a>,
+        mut all: Vec<UsedService<'a>>,
+        is_named: bool,
+    ) -> Vec<Suspect<'a>> {
+        // Of equal suspects, what is down comes first; then what can be undone, and the nearest in time.
+        all.sort_by_key(|used| Reverse((!used.event.is_change(), used.remedy.is_some(), used.at)));
+        let mut seen = BTreeSet::new();
+        let mut found = Vec::new();
+        for used in all.into_iter().filter(|used| seen.insert(used.name)) {
+            let suspect = prepare::peer(complaint, &used, is_named).suspect(used);
+            if let (Cause::Service(used), Some(_)) = (&suspect.cause, suspect.link) {
+                let clients = prepare::other_clients(complaint, used).into_iter();
+                self.bystanders.extend(clients.filter(|client| complaint.world.is_serving(&client.id)));
+            }
+            found.push(suspect);
+        }
+        found
     }
 
     /// Lists what happened to the services that a client uses, and to those that they use.
@@ -149,12 +172,13 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
             (Some(deploy.at.before(SLACK))..restarted).contains(&run.task.created) && run.uptime.at_least >= USUAL_START
         })
     };
-    match last_deploy(world, service) {
+    let past = Past::of(world, service);
+    match past.last_deploy().cloned() {
         Some(deploy) if restarted.is_none_or(|at| at.since(deploy.at) <= ROLLOUT) && !ran_before(&deploy) => {
             let at = Some(deploy.at);
             let is_repair = was_failing(world, &timeline, deploy.at);
             // To undo a repair would bring back what failed.
-            let remedy = (!is_repair && service.rollback().is_none()).then(|| Command::rollback(&service.name));
+            let remedy = (!is_repair && !past.has_gone_back()).then(|| Command::rollback(&service.name));
             Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
@@ -162,12 +186,12 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
 }
 
 /// Lists the removed services that a client's spec or error names. Their networks and aliases went with them.
-fn removed<'a>(world: &'a World, client: &Service, trouble: Option<&Trouble<'_>>) -> Vec<UsedService<'a>> {
+fn removed<'a>(world: &'a World, client: &Service, complaint: Option<&Complaint<'_, '_>>) -> Vec<UsedService<'a>> {
     let removals = world.service_events().iter().rev().filter(|event| event.kind == ServiceEventKind::Removed);
     let is_meant = |name: &str| {
         let in_stack = client.label(STACK).and_then(|stack| name.strip_prefix(stack)?.strip_prefix('_'));
         let mut names = in_stack.into_iter().chain([name]).map(HostName::of);
-        let is_said = trouble.is_some_and(|trouble| trouble.misses(name));
+        let is_said = complaint.is_some_and(|complaint| complaint.misses(name));
         names.clone().all(|name| world.answering(client, name).next().is_none())
             && (is_said || names.any(|name| client.names.hosts.contains(name)))
     };
@@ -178,11 +202,12 @@ fn removed<'a>(world: &'a World, client: &Service, trouble: Option<&Trouble<'_>>
 }
 
 /// Lists what a failing service uses and no longer finds. Its own crashes soon push a removal out of the engine's events.
-fn gone<'a>(trouble: &Trouble<'a>) -> Vec<UsedService<'a>> {
-    let mut found = removed(trouble.world, trouble.service, Some(trouble));
-    let unresolved = trouble.last_words().filter(|words| words.topic == Topic::Unresolved && found.is_empty());
+fn gone<'a>(complaint: &Complaint<'_, 'a>) -> Vec<UsedService<'a>> {
+    let Complaint { world, service, words, .. } = *complaint;
+    let mut found = removed(world, service, Some(complaint));
+    let unresolved = words.filter(|words| words.topic == Topic::Unresolved && found.is_empty());
     let mut hosts = unresolved.into_iter().flat_map(|words| &words.addresses).filter(|(_, name)| !name.contains('.'));
-    let absent = hosts.find(|(host, _)| trouble.world.answering(trouble.service, *host).next().is_none());
+    let absent = hosts.find(|(host, _)| world.answering(service, *host).next().is_none());
     found.extend(absent.map(|(_, name)| UsedService::new(name, Event::Absent, None)));
     found
 }

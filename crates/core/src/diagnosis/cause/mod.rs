@@ -1,9 +1,11 @@
 //! What is wrong, and why: the one diagnosis that rows, panels, verbs and rollbacks read.
 //!
 //! `trouble` says what has to be explained. `chain` and `ranking` find what may be to blame, `prepare` collects the facts about it,
-//! `rules` turns those into signs, and `suspect::decide` says which suspects hold.
+//! `rules` turns those into signs, and `suspect::decide` says which suspects hold. `erring` does the same for logged errors.
 
 mod chain;
+mod complaint;
+pub mod erring;
 mod prepare;
 mod queries;
 mod ranking;
@@ -11,6 +13,7 @@ mod rules;
 mod suspect;
 mod symptom;
 mod trouble;
+mod used_service;
 mod words;
 
 pub use queries::{queries, watch_queries};
@@ -18,11 +21,9 @@ pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};
 pub use symptom::{Symptom, short_error};
 
-use std::time::Duration;
-
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
-use super::next_step::step;
+use super::next_step::{mend_root, step};
 use crate::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
@@ -30,20 +31,23 @@ use crate::swarm::postmortem::{Postmortem, Topic};
 use crate::swarm::{GroupKey, HealthState, Node, Service, Task};
 use crate::text::command::Command;
 use crate::text::name_list::{counted, join_names};
+use crate::timeline::limits::NEW_REVISION;
 use crate::world::World;
 
 /// The most suspects that are named.
 const SUSPECTS: usize = 4;
-/// For how long an image may be to blame for a member of a database whose tasks run.
-const NEW_IMAGE: Duration = Duration::from_secs(24 * 3600);
 
 /// Diagnoses a service; `None` if it is well, had no failure lately, and no other fails for it.
 pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
     let root = causes(world).roots.get(&service.id);
-    let victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
+    let mut victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
     let is_wrong = world.state(&service.id).is_trouble();
-    if !is_wrong && let Some(root) = root {
-        let next = Some(words::mend_root(&service.name, root.remedy.clone()));
+    // Its own errors say more than that others pass them on.
+    if !is_wrong
+        && let Some(root) = root.filter(|_| !victims.is_empty() || world.recurring_error(&service.id).is_none())
+    {
+        victims.extend(names(world, &root.erring));
+        let next = Some(mend_root(&service.name, root.remedy.clone()));
         return Some(Diagnosis { is_wrong: true, symptom: blame(&victims), next, victims, ..Diagnosis::default() });
     }
     let trouble = Trouble::of(world, service)?;
@@ -93,7 +97,7 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
 fn for_member(world: &World, service: &Service, next: NextStep) -> NextStep {
     let all = || Command::rollback(&GroupKey::of(service).to_string());
     let has_new_image = service.rollback().is_none()
-        && service.last_update() >= world.heard.map(|now| now.before(NEW_IMAGE))
+        && service.last_update() >= world.heard.map(|now| now.before(NEW_REVISION))
         && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
     let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
     match &next.command {

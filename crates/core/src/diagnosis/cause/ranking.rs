@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::chain::{Chain, blames_deploy};
+use super::erring::Erring;
 use super::prepare;
 use super::rules::node;
-use super::suspect::{Cause, Event, Suspect, decide};
+use super::suspect::{Cause, Suspect, decide};
 use super::trouble::Trouble;
-use crate::diagnosis::erring;
+use super::used_service::Event;
 use crate::history::{Past, TargetSearch, default_target, has_own_trouble, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
 use crate::text::command::Command;
-use crate::world::{Causes, Root, World};
+use crate::world::{Causes, World};
 
 /// The most services that are compared.
 const COMPARED: usize = 100;
@@ -28,8 +29,16 @@ pub fn causes(world: &World) -> &Arc<Causes> {
             if trouble.health.state.is_trouble()
                 && let Some((root, remedy)) = root_among(&suspects)
             {
-                let root = causes.roots.entry(root.id.clone()).or_insert(Root { victims: Vec::new(), remedy: None });
+                let root = causes.roots.entry(root.id.clone()).or_default();
                 root.victims.push(trouble.service.id.clone());
+                root.remedy = root.remedy.take().or(remedy);
+            }
+        }
+        let running = world.erring().into_iter().filter(|service| !world.state(&service.id).is_trouble());
+        for client in running.take(COMPARED) {
+            if let Some((root, remedy)) = Erring::of(world, client).and_then(Erring::root) {
+                let root = causes.roots.entry(root.id.clone()).or_default();
+                root.erring.push(client.id.clone());
                 root.remedy = root.remedy.take().or(remedy);
             }
         }
@@ -49,14 +58,17 @@ pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
         })
 }
 
-/// Returns whether others likely fail for the last deploy of a service.
+/// Returns whether others likely crash for the last deploy of a service.
 pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
-    causes(world).roots.get(&service.id).is_some_and(|root| matches!(root.remedy, Some(Command::Rollback(..))))
+    let root = causes(world).roots.get(&service.id).filter(|root| !root.victims.is_empty());
+    root.is_some_and(|root| matches!(root.remedy, Some(Command::Rollback(..))))
 }
 
-/// Returns whether a service has to go back to what worked although its tasks may look healthy: it breaks others, or is blamed for errors.
+/// Returns whether a service has to go back to what worked although its tasks may look healthy: its deploy is blamed for the crashes
+/// or errors of others, or for its own errors.
 pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
-    breaks_others(world, service) || erring::is_blamed(world, service)
+    let remedy = causes(world).roots.get(&service.id).and_then(|root| root.remedy.clone());
+    matches!(remedy.or_else(|| Erring::of(world, service)?.own_remedy()), Some(Command::Rollback(..)))
 }
 
 /// Returns all suspects, those that hold first.
@@ -69,13 +81,15 @@ fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<Comma
     (!matches!(used.event, Event::Returned)).then_some((used.service?, used.remedy.clone()))
 }
 
-/// Returns the service that is likely why one is in trouble, if pinnace has a way back for it.
-pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Command)> {
-    if !world.state(&victim.id).is_trouble() {
+/// Returns the other service that is likely why one crashes or logs errors, with the way back that pinnace has for it.
+pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Option<Command>)> {
+    if causes(world).roots.is_empty() {
         return None;
     }
-    let (root, remedy) = root_among(&rank(&Trouble::of(world, victim)?))?;
-    Some((root, remedy?))
+    if world.state(&victim.id).is_trouble() {
+        return root_among(&rank(&Trouble::of(world, victim)?));
+    }
+    Erring::of(world, victim)?.root()
 }
 
 /// Finds the default rollback target of a service.

@@ -3,11 +3,10 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use super::used_service::{Event, UsedService};
 use crate::history::Deploy;
+use crate::swarm::Node;
 use crate::swarm::postmortem::StaleVolume;
-use crate::swarm::{Node, Service};
-use crate::text::command::Command;
-use crate::time::Time;
 
 /// What ties a suspect to the failure, the weakest first. Time alone, a shared network or an exit code is no link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,58 +135,6 @@ pub(super) enum Cause<'a> {
     RestartsUsedUp(u64),
     /// The engine keeps starting a job that has completed.
     RepeatedJob,
-}
-
-pub(super) struct UsedService<'a> {
-    pub name: &'a str,
-    /// `None` if it does not exist.
-    pub service: Option<&'a Service>,
-    pub event: Event<'a>,
-    pub at: Option<Time>,
-    /// The services between the victim and it.
-    pub through: Vec<&'a str>,
-    /// Set if another of its clients fails too.
-    pub fails_others: bool,
-    /// Set if the event is a change that ended its own failures.
-    pub is_repair: bool,
-    pub remedy: Option<Command>,
-}
-
-impl<'a> UsedService<'a> {
-    pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
-        Self {
-            name,
-            service: None,
-            event,
-            at,
-            through: Vec::new(),
-            fails_others: false,
-            is_repair: false,
-            remedy: None,
-        }
-    }
-
-    pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {
-        Self { service: Some(service), ..Self::new(&service.name, event, at) }
-    }
-}
-
-pub(super) enum Event<'a> {
-    Changed(Box<Deploy<'a>>),
-    Restarted,
-    /// It started anew during the trouble, which that may have ended.
-    Returned,
-    Fails,
-    ScaledToZero,
-    Removed,
-    /// No service answers to the name.
-    Absent,
-}
-
-impl Event<'_> {
-    pub(super) fn is_change(&self) -> bool {
-        matches!(self, Self::Changed(_) | Self::Restarted)
-    }
 }
 
 #[cfg(test)]

@@ -8,11 +8,10 @@ use super::rules::Beginning;
 use super::rules::limits::STILL_FAILING;
 use crate::history::rebuilt::ran_by_tag;
 use crate::history::{Deploy, Past};
-use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::limits::{RECENT, SLACK};
+use crate::timeline::limits::{CERTAIN_DEPLOY, RECENT, SLACK};
 use crate::timeline::{Health, Run, Timeline};
 use crate::world::World;
 
@@ -72,14 +71,16 @@ impl<'a> Trouble<'a> {
                 replaced.is_none() && failures.len() > 2 && tasks.iter().all(|task| task.created >= first.created),
             )
         };
+        // The start of the rollout that the first crashes paused does not put them before the other writes of the deploy.
         let is_rollout_start = service.update.as_ref().is_some_and(|update| update.started == Some(at));
+        let slack = if is_rollout_start { CERTAIN_DEPLOY } else { SLACK };
         Some(Self {
             world,
             service,
             health,
             timeline,
             failures,
-            began: Beginning { at, is_forgotten, is_rollout_start },
+            began: Beginning { at, is_forgotten, slack },
             deploy,
             is_replaced: replaced.is_some(),
             is_taken_back,
@@ -126,17 +127,6 @@ impl<'a> Trouble<'a> {
 
     pub(crate) fn topic(&self) -> Topic {
         self.last_words().map_or(Topic::NoError, |words| words.topic)
-    }
-
-    pub(crate) fn named_services(&self) -> Vec<&'a Service> {
-        self.last_words().map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
-    }
-
-    /// Returns whether its error names a host that nothing answers to: this name, with or without the prefix of a stack.
-    pub(crate) fn misses(&self, name: &str) -> bool {
-        let forms = [name, name.split_once('_').map_or(name, |(_, alias)| alias)].map(HostName::of);
-        let mut hosts = self.last_words().into_iter().flat_map(|words| &words.addresses);
-        hosts.any(|(host, _)| forms.contains(host) && self.world.answering(self.service, *host).next().is_none())
     }
 
     /// Iterates over the times after which its tasks crashed, but for the first: that may have run well before the trouble.

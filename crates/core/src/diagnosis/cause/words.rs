@@ -1,10 +1,12 @@
 //! The words for a suspect, and the next step that follows from it.
 
+use super::complaint::Complaint;
 use super::rules::limits::SLOW_CRASH;
-use super::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
+use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
+use super::used_service::{Event, UsedService};
 use crate::diagnosis::cause::causes;
-use crate::diagnosis::next_step::{advice, free_space, step};
+use crate::diagnosis::next_step::{advice, free_space, mend_root, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
@@ -44,14 +46,6 @@ impl Worded {
     fn because(mut self, reason: impl AsRef<str>) -> Self {
         self.suspect.reason = clean(reason.as_ref());
         self
-    }
-}
-
-pub(super) fn mend_root(name: &str, way: Option<Command>) -> NextStep {
-    match way {
-        Some(command @ Command::Scale(..)) => step(format!("start {name} again"), command),
-        Some(command) => step(format!("roll {name} back"), command),
-        None => step("read the log", Command::Logs(name.to_owned())),
     }
 }
 
@@ -199,6 +193,9 @@ impl Trouble<'_> {
     pub(super) fn not_known(&self, suspects: &[Suspect<'_>]) -> Worded {
         let mut reasons: Vec<String> =
             suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
+        if reasons.is_empty() {
+            reasons.extend(Complaint::of_crashes(self).possible_cause());
+        }
         if reasons.is_empty() && self.began.is_forgotten && !self.failures.is_empty() {
             reasons.push("Docker no longer shows when the trouble began.".to_owned());
         }
@@ -271,15 +268,6 @@ impl Trouble<'_> {
 
     fn used_service(&self, used: &UsedService<'_>, link: Option<Link>) -> Worded {
         let (name, own) = (used.name, &self.service.name);
-        let text = match &used.event {
-            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
-            Event::Restarted => format!("{name} restarted"),
-            Event::Returned => format!("{name}, which has since restarted"),
-            Event::Fails => format!("{name} is down"),
-            Event::ScaledToZero => format!("{name} was scaled to 0"),
-            Event::Removed => format!("{name} was removed"),
-            Event::Absent => format!("no service answers to {name} in its networks"),
-        };
         let next = match (&used.event, used.remedy.clone()) {
             (Event::Returned, _) => advice("wait and see whether the new tasks stay up"),
             (Event::Removed, _) => advice(format!("deploy {name} again")),
@@ -302,7 +290,7 @@ impl Trouble<'_> {
         };
         let at = used.at.filter(|_| !matches!(used.event, Event::Returned));
         let when = at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
-        Worded::new(SuspectKind::Service, name, text, next).because(when + &link)
+        Worded::new(SuspectKind::Service, name, used.describe(), next).because(when + &link)
     }
 
     fn shared_node(&self, node: &Node) -> Worded {

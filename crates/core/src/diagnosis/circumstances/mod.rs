@@ -8,12 +8,10 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 
 use super::NEIGHBOURS;
-use super::NextStep;
 use super::cause::Trouble;
-use super::concerns::{self, ConcernKind, describe_move};
-use super::erring::{Erring, describe_log, may_be_behind};
-use super::model::{Diagnosis, labelled};
-use super::next_step::step;
+use super::cause::erring::{Erring, describe_log, may_be_behind};
+use super::concerns::{self, describe_move};
+use super::model::labelled;
 use super::running_logs::{BUDGET, running_log};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
@@ -22,13 +20,16 @@ use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::{GroupKey, HealthState};
 use crate::swarm::{HealthCheck, Service, Task};
 use crate::text::clean;
-use crate::text::command::Command;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
+use crate::timeline::activity::LoggedError;
 use crate::world::exposure::Exposure;
 use crate::world::{UnknownHost, World};
 
 pub use events::{Happening, absences};
+
+/// Fewer errors may be in one place by chance.
+const TELLING_COUNT: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -75,13 +76,18 @@ impl Circumstances {
             }
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
+        let called_node = recurring.and_then(|error| called_node(world, error));
+        let places = trouble.as_ref().and_then(places).or_else(|| error_places(world, service, recurring?));
         Self {
             recurring_error: erring.as_ref().map(Erring::describe),
             error_evidence: erring.as_ref().and_then(Erring::evidence),
             error_cause: erring.as_ref().and_then(Erring::cause),
             quiet: describe_log(world, service),
-            hosts: words.map(|words| hosts(world, service, words, &named)).unwrap_or_default(),
-            places: trouble.as_ref().and_then(places).map(|places| clean(&places)),
+            hosts: called_node
+                .into_iter()
+                .chain(words.into_iter().flat_map(|words| hosts(world, service, words, &named)))
+                .collect(),
+            places: places.map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
             events: events::around(world, service, &used, began),
             known_since: world.oldest_event,
@@ -129,31 +135,6 @@ impl Circumstances {
     pub(crate) fn describe_reach(&self, now: Time) -> Option<String> {
         Some(format!("changes more than {} ago are not known", age(now.since(self.known_since?))))
     }
-}
-
-/// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
-pub(crate) fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
-    if matches!(world.state(&service.id), HealthState::Held | HealthState::HeldLong)
-        && let Some(open) = world.history(&GroupKey::of(service)).unfinished()
-    {
-        return Some(step("continue or roll back its canary", Command::Resume(open.ticket.name(), Vec::new())));
-    }
-    let diagnosed = diagnosis.and_then(|found| found.next.clone());
-    if diagnosed.as_ref().is_some_and(|next| !matches!(next.command, Some(Command::Logs(_)))) {
-        return diagnosed;
-    }
-
-    let mut all = concerns::of(world, service);
-    if let Some(error) = world.recurring_error(&service.id) {
-        all.extend(world.named_in(service, &error.words).into_iter().flat_map(|server| concerns::of(world, server)));
-    }
-    if diagnosed.is_some() || !all.is_empty() {
-        // The errors about an empty database name tables, and no host.
-        let of_servers = world.used_by(service).take(NEIGHBOURS).flat_map(|server| concerns::of(world, server));
-        all.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
-    }
-    let lack = all.iter().find(|concern| !concern.kind.is_from_log());
-    lack.map(|concern| concern.next.clone()).or(diagnosed).or_else(|| Some(all.first()?.next.clone()))
 }
 
 /// Returns these services, and then those that they use.
@@ -215,6 +196,27 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
     let works =
         if working.is_empty() { String::new() } else { format!(", and works on {}", world.host_names(&working)) };
     (!failing.is_empty()).then(|| format!("it failed on {}{works}", world.host_names(&trouble.failures)))
+}
+
+/// Says that only its tasks on some nodes log an error.
+fn error_places(world: &World, service: &Service, error: &LoggedError) -> Option<String> {
+    let log = world.running_log(&service.id).filter(|_| error.count >= TELLING_COUNT)?;
+    let read = world.running_tasks(&service.id).filter(|task| log.tasks.contains_key(&task.id));
+    let (with, mut without): (Vec<&Task>, Vec<&Task>) = read.partition(|task| log.tasks[&task.id].has(error));
+    without.retain(|task| with.iter().all(|other| other.node != task.node));
+    let [on, not_on] = [&with, &without].map(|tasks| world.host_names(tasks));
+    (!with.is_empty() && !without.is_empty()).then(|| format!("it logs this error on {on}, and not on {not_on}"))
+}
+
+/// Says that the calls which fail all go to the tasks on one node, although their server has others.
+fn called_node(world: &World, error: &LoggedError) -> Option<String> {
+    let mut called = error.words.calls.values();
+    let first = called.next().filter(|_| error.count >= TELLING_COUNT)?;
+    let (server, node) = first.as_ref().filter(|_| called.all(|other| other == first))?;
+    let others: Vec<&Task> = world.running_tasks(server).filter(|task| task.node.as_ref() != Some(node)).collect();
+    let (server, node) = (&world.services.get(server)?.name, &world.nodes.get(node)?.hostname);
+    let text = format!("the failing calls all end on {node}; {server} also runs on {}", world.host_names(&others));
+    (!others.is_empty()).then(|| clean(&text))
 }
 
 fn constraints(trouble: &Trouble<'_>) -> Option<String> {

@@ -139,6 +139,7 @@ impl<'a> Quoter<'a> {
             hosts: words.into_iter().collect(),
             variables,
             owners: BTreeMap::new(),
+            calls: BTreeMap::new(),
             addresses: addresses.into_iter().map(|host| (HostName::of(host), self.mask.apply(host))).collect(),
         }
     }

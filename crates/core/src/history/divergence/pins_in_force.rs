@@ -8,7 +8,7 @@ use crate::world::World;
 
 /// Returns the pin document in force; empty if there is none, or its record was not read yet.
 pub fn in_force(group: &GroupKey, world: &World) -> PinDoc {
-    world.history(group).pins().ok().flatten().map(pins::read).unwrap_or_default()
+    world.pins(group).ok().flatten().map(pins::read).unwrap_or_default()
 }
 
 /// Returns the change that gave a service the pin that it has, as far as the records were read.

@@ -3,24 +3,12 @@
 use std::collections::HashMap;
 
 use crate::history::evidence::of_revision;
-use crate::history::past::{Deploy, Past, Source, Template};
+use crate::history::past::{Deploy, Past, Template};
 use crate::history::{CandidateSource, DockerRollback, Revision};
 use crate::reference::same;
 use crate::swarm::{HealthState, Service};
-use crate::time::Time;
 use crate::timeline::{Clue, RunVerdict};
 use crate::world::World;
-
-/// What changed in a failing service since the last revision that worked.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RevisionChange {
-    /// The difference: `image 1.0.0 → 1.1.0 · environment DB_URL`.
-    pub words: String,
-    /// Set if more than the image changed.
-    pub has_parts: bool,
-    /// The time at which that revision was replaced.
-    pub at: Option<Time>,
-}
 
 /// Lists the revisions of a service: the present one, then the others, the newest first. Empty until its tasks were read.
 pub fn revisions(world: &World, service: &Service) -> Vec<Revision> {
@@ -33,6 +21,11 @@ pub(in crate::history) fn revisions_in(past: &Past<'_>) -> Vec<Revision> {
         past.deploys.iter().position(|deploy| deploy.template == Template::Copy(*at)).unwrap_or(usize::MAX)
     });
     judged(past, &order)
+}
+
+/// Lists them by the indexes of their copies.
+pub(in crate::history) fn revisions_by_copy(past: &Past<'_>) -> Vec<Revision> {
+    judged(past, &(0..past.copies.len()).collect::<Vec<_>>())
 }
 
 /// Returns the revision of a deploy, if there is a copy of it.
@@ -97,32 +90,6 @@ pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     })
 }
 
-/// Returns the last revision that worked, among all of a service. Without one that is proven, it is the previous spec unless
-/// that failed: a crash loop soon pushes the proof out of the task history.
-pub(crate) fn last_good(all: &[Revision]) -> Option<&Revision> {
-    let others = all.get(1..)?;
-    let unproven = others.first().filter(|revision| {
-        revision.source == CandidateSource::EnginePrevious && revision.verdict == RunVerdict::NotKnown
-    });
-    let ran = others.iter().filter(|revision| revision.verdict == RunVerdict::Ran && revision.is_recent);
-    ran.chain(unproven).find(|revision| !revision.is_rolled_back)
-}
-
-/// Returns the revision that a failing service would go back to, if the next write may take its last copy: a crash loop pushes its
-/// tasks out.
-pub(crate) fn only_in_previous_spec(past: &Past<'_>) -> Option<Revision> {
-    let before = past.deploys.get(1).filter(|before| before.is_previous_spec() && past.service.has_new_revision())?;
-    let all = revisions_in(past);
-    let present = all.first().filter(|present| is_failing(past.world, past.service, present))?;
-    let good = last_good(&all).filter(|good| Some(*good) == all.get(1))?;
-    let is_kept = before.sources.iter().any(|source| match source {
-        Source::Release(..) => true,
-        Source::Before(_) | Source::After(_) | Source::Recorded(_) => !present.has_other_parts(good),
-        _ => false,
-    });
-    (!is_kept).then(|| good.clone())
-}
-
 /// Returns the revision whose other parts a rollback to an image offers: the last one with that image, else the last of all.
 /// One that failed or was rolled back is not offered.
 pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
@@ -133,17 +100,4 @@ pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
     };
     let with_image = others().find(|revision| same(image, &revision.editable_fields.image));
     with_image.or_else(|| others().next()).filter(|revision| all[0].has_other_parts(revision))
-}
-
-/// Describes what changed in a failing service since the last revision that worked; `None` if it is well, or that is not known.
-pub fn changed_since_good(world: &World, service: &Service) -> Option<RevisionChange> {
-    let all = if world.is_unsettled(service) { revisions(world, service) } else { Vec::new() };
-    let present = all.first().filter(|present| is_failing(world, service, present))?;
-    let good = last_good(&all)?;
-    Some(RevisionChange {
-        words: good.describe_change(present),
-        has_parts: good.has_other_parts(present),
-        // A release knows when it worked, and not when it was replaced.
-        at: good.last.filter(|_| !matches!(good.source, CandidateSource::Release(_))),
-    })
 }

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use super::last_worked::{LastWorked, failure_with_present_parts, is_unproven_previous, last_that_worked};
 use super::rewrites::before_rewrite;
-use super::standing::{Standing, last_that_worked};
-use crate::history::evidence::revisions::{has_own_trouble, is_failing, last_good, revisions_in};
+use super::standing::Standing;
+use crate::history::evidence::revisions::{has_own_trouble, is_failing, revisions_by_copy, revisions_in};
 use crate::history::evidence::{evidence, of_image};
 use crate::history::past::earlier_fields::fields_before;
 use crate::history::past::queries::{further_queries, task_query};
@@ -101,59 +102,128 @@ impl From<FactQuery> for TargetSearch {
 /// Finds the default target. `has_failed` is set if a service has to go back to what worked although it may look healthy.
 pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -> TargetSearch {
     let Past { world, ref group, service, .. } = *past;
-    let by_image = earlier_image(past, facts);
-    let may_fail = has_failed || world.is_unsettled(service);
-    if matches!(by_image, TargetSearch::Needs(_)) || !may_fail || is_mended_by_docker(past) {
-        return by_image;
+    if !(has_failed || world.is_unsettled(service)) || is_mended_by_docker(past) {
+        return earlier_image(past, facts);
     }
     if let Some(query) = task_query(world, service).or_else(|| world.release_query(group)) {
         return query.into();
     }
-    let all = revisions_in(past);
-    let Some(present) = all.first().filter(|present| has_failed || is_failing(world, service, present)) else {
-        return by_image;
-    };
-    let good = last_good(&all);
-    // A crash loop soon pushes out the tasks that would show how the deploys before it ended.
-    let is_in_doubt = good.map_or(by_image == TargetSearch::NoneKnown, |good| good.verdict == RunVerdict::NotKnown);
-    if is_in_doubt && service.previous.is_some() && !world.knows_service_events() {
-        return FactQuery::EngineEvents.into();
+    let mut copies = revisions_by_copy(past);
+    if !copies.first().is_some_and(|present| has_failed || is_failing(world, service, present)) {
+        copies.clear();
     }
-    let Some(good) = good else { return with_known_failure(by_image, present, &all[1..]) };
-
-    let image = &good.editable_fields.image;
-    let evidence = of_image(past, image);
-    let is_usable = !evidence.has_failed() && !evidence.was_missing && !is_present_build(past, facts, image);
-    let whole = RollbackTarget::from(good);
-    match by_image {
-        TargetSearch::Found(target) if same(&target.editable_fields.image, image) => {
-            // Without running tasks to keep, the image alone is as good, unless it only worked before an edit.
-            let is_unproven_edit = good.verdict == RunVerdict::NotKnown
-                && past.deploys.get(1).is_some_and(|before| !before.edits.is_empty());
-            if !present.has_other_parts(good) && good.running == 0 && evidence.is_good() && !is_unproven_edit {
-                return TargetSearch::Found(target);
-            }
-            let editable_fields =
-                EditableFields { update: target.editable_fields.update.clone(), ..whole.editable_fields };
-            RollbackTarget { editable_fields, revision: whole.revision, ..*target }.into()
-        }
-        TargetSearch::AlreadyRolledBack(ref change) if took_out(past, change, good) => by_image,
-        _ if present.has_other_parts(good) || (has_failed && is_usable) => whole.into(),
-        TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable => whole.into(),
-        other => other,
-    }
+    search(past, facts, &copies, has_failed)
 }
 
-/// An image that worked with other parts may have failed with those that the service has. That revision is then the real target.
-fn with_known_failure(search: TargetSearch, present: &Revision, earlier: &[Revision]) -> TargetSearch {
-    let TargetSearch::Found(mut target) = search else { return search };
-    if target.revision.is_none() {
-        let mut with_image =
-            earlier.iter().filter(|revision| same(&revision.editable_fields.image, &target.editable_fields.image));
-        let result = with_image.find(|revision| !present.has_other_parts(revision));
-        target.revision = result.filter(|revision| revision.verdict == RunVerdict::FailedHere).cloned().map(Box::new);
+/// Finds the image that last worked before the present one.
+pub(crate) fn earlier_image(past: &Past<'_>, facts: &Facts) -> TargetSearch {
+    search(past, facts, &[], false)
+}
+
+/// Makes a target of the last deploy that worked, and asks for no more than that needs. `copies` is empty unless the service fails.
+fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool) -> TargetSearch {
+    let Past { world, service, .. } = *past;
+    if !world.knows_journal() {
+        return FactQuery::Journal.into();
     }
-    TargetSearch::Found(target)
+    let undo = match before_last_change(past, facts) {
+        Some(search) if copies.is_empty() || matches!(search, TargetSearch::Needs(_)) => return search,
+        undo => undo,
+    };
+    if let Some(query) = task_query(world, service) {
+        return query.into();
+    }
+    if is_mended_by_docker(past) {
+        return TargetSearch::NoneKnown;
+    }
+
+    // A revision that has worked is not given up for an image that is not known to.
+    let is_worth_it = |worked: &LastWorked<'_, '_>| {
+        worked.by_image || worked.has_other_parts(copies) || has_failed || copies[0].verdict != RunVerdict::Ran
+    };
+    let worked = last_that_worked(past, copies, |image| is_present_build(past, facts, image)).filter(is_worth_it);
+    let wants = open_queries(past, copies, worked.as_ref(), undo.is_some());
+    if !wants.is_empty() {
+        return TargetSearch::Needs(wants);
+    }
+
+    // The journal's way back has the pins too, so it stands unless it would not help.
+    let helps = |undo: &TargetSearch, worked: &LastWorked<'_, '_>| match undo {
+        TargetSearch::AlreadyRolledBack(change) if worked.revision.is_some_and(|it| took_out(past, change, it)) => true,
+        TargetSearch::Found(undo) if failure_with_present_parts(copies, &undo.editable_fields.image).is_some() => false,
+        _ => !worked.has_other_parts(copies),
+    };
+    let search = match (undo, worked) {
+        (Some(TargetSearch::Found(undo)), Some(worked)) if same(&undo.editable_fields.image, worked.deploy.image) => {
+            target_of(past, copies, &worked, Some(*undo)).into()
+        }
+        (Some(undo), worked) if worked.as_ref().is_none_or(|worked| helps(&undo, worked)) => undo,
+        (_, worked) => worked.map_or(TargetSearch::NoneKnown, |worked| target_of(past, copies, &worked, None).into()),
+    };
+    with_known_failure(search, copies)
+}
+
+/// Returns what may show a later deploy that worked, or how this one fared.
+fn open_queries(
+    past: &Past<'_>,
+    copies: &[Revision],
+    worked: Option<&LastWorked<'_, '_>>,
+    is_in_journal: bool,
+) -> BTreeSet<FactQuery> {
+    let Past { world, ref group, service, .. } = *past;
+    let is_settled = is_in_journal || worked.is_some_and(|worked| proven_previous(past, worked).is_some());
+    let mut wants = if is_settled { BTreeSet::new() } else { further_queries(world, group, service) };
+    // A crash loop soon pushes out the tasks that would show how the deploys before it ended.
+    let is_in_doubt = (worked.is_none() && !is_in_journal) || copies.iter().any(is_unproven_previous);
+    if is_in_doubt && !copies.is_empty() && service.previous.is_some() && !world.knows_service_events() {
+        wants.insert(FactQuery::EngineEvents);
+    }
+    wants
+}
+
+/// Returns the previous spec, if it has the image of a deploy, and that is proven.
+fn proven_previous<'a>(past: &Past<'a>, worked: &LastWorked<'_, '_>) -> Option<&'a EditableFields> {
+    let previous = past.service.previous.as_ref().filter(|previous| same(worked.deploy.image, &previous.image))?;
+    (worked.by_image && Standing::of_image(past, worked.deploy) == Standing::Worked).then_some(previous)
+}
+
+/// Returns the target that restores a deploy: its image alone where that is as good as its whole revision.
+fn target_of(
+    past: &Past<'_>,
+    copies: &[Revision],
+    worked: &LastWorked<'_, '_>,
+    undo: Option<RollbackTarget>,
+) -> RollbackTarget {
+    let deploy = worked.deploy;
+    if let Some(revision) = worked.revision.filter(|_| undo.is_none() && !worked.by_image) {
+        return revision.into();
+    }
+    let image = undo.unwrap_or_else(|| match proven_previous(past, worked) {
+        Some(previous) => RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, deploy.until),
+        None => past.image_target(deploy),
+    });
+    let Some(revision) = worked.revision else { return image };
+
+    // The whole revision keeps its running tasks, and the image may only have worked before an edit.
+    let is_unproven_edit =
+        revision.verdict == RunVerdict::NotKnown && past.deploys.get(1).is_some_and(|before| !before.edits.is_empty());
+    let is_as_good = !worked.has_other_parts(copies) && revision.running == 0 && !is_unproven_edit;
+    if is_as_good && of_image(past, deploy.image).is_good() {
+        return image;
+    }
+    let editable_fields =
+        EditableFields { update: image.editable_fields.update.clone(), ..revision.editable_fields.clone() };
+    RollbackTarget { editable_fields, revision: Some(Box::new(revision.clone())), ..image }
+}
+
+/// If the image of a target has failed with the present parts, that revision is the real target, so that the plan warns.
+fn with_known_failure(mut search: TargetSearch, copies: &[Revision]) -> TargetSearch {
+    if let TargetSearch::Found(target) = &mut search
+        && target.revision.is_none()
+    {
+        target.revision = failure_with_present_parts(copies, &target.editable_fields.image).cloned().map(Box::new);
+    }
+    search
 }
 
 fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
@@ -163,36 +233,6 @@ fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
     match change.image.revisions() {
         Some([out, _]) => revision.is(&change.image.from.image, out),
         None => same(&revision.editable_fields.image, &change.image.from.image),
-    }
-}
-
-/// Finds the image that last worked before the present one. It asks for no more than it needs.
-pub(crate) fn earlier_image(past: &Past<'_>, facts: &Facts) -> TargetSearch {
-    let Past { world, ref group, service, .. } = *past;
-    if !world.knows_journal() {
-        return FactQuery::Journal.into();
-    }
-    if let Some(search) = before_last_change(past, facts) {
-        return search;
-    }
-    if let Some(query) = task_query(world, service) {
-        return query.into();
-    }
-    if is_mended_by_docker(past) {
-        return TargetSearch::NoneKnown;
-    }
-    let found = last_that_worked(past, |image| is_present_build(past, facts, image));
-    if let Some((deploy, previous)) = found.zip(service.previous.as_ref())
-        && same(deploy.image, &previous.image)
-        && Standing::of_image(past, deploy) == Standing::Worked
-    {
-        return RollbackTarget::of_image(previous.clone(), CandidateSource::EnginePrevious, deploy.until).into();
-    }
-    let wants = further_queries(world, group, service);
-    match found {
-        _ if !wants.is_empty() => TargetSearch::Needs(wants),
-        Some(deploy) => past.image_target(deploy).into(),
-        None => TargetSearch::NoneKnown,
     }
 }
 

@@ -3,8 +3,7 @@
 pub(super) mod before_last_deploy;
 pub(super) mod candidates;
 pub(super) mod default;
-pub(super) mod earlier_orders;
-pub(super) mod needed_images;
+pub(super) mod last_worked;
 pub(super) mod part_names;
 pub(super) mod revision_list;
 pub(super) mod rewrites;

@@ -1,9 +1,9 @@
-//! The two rules over the past of a service: which deploy is the last that worked, and which a rollback must not skip unasked.
+//! How an earlier deploy is judged, for its image and as a whole, and which ones a rollback must not skip unasked.
 
-use crate::history::RollbackTarget;
 use crate::history::evidence::of_image;
 use crate::history::evidence::revisions::{has_own_trouble, revision_of};
 use crate::history::past::{Deploy, Past, Template};
+use crate::history::{Revision, RollbackTarget};
 use crate::plan::StepState;
 use crate::reference::is_named;
 use crate::swarm::UpdateState;
@@ -40,15 +40,22 @@ impl Standing {
             Self::Unknown
         }
     }
-}
 
-/// Returns the newest deploy of another build that worked. A proof is no reason to go back past one that likely did.
-pub(super) fn last_that_worked<'p, 'a>(
-    past: &'p Past<'a>,
-    is_present_build: impl Fn(&str) -> bool,
-) -> Option<&'p Deploy<'a>> {
-    let mut earlier = past.images().into_iter().filter(|deploy| !is_present_build(deploy.image));
-    earlier.find(|deploy| matches!(Standing::of_image(past, deploy), Standing::Worked | Standing::LikelyWorked))
+    /// Judges a deploy as a whole, by the copy of its revision.
+    pub(super) fn of_whole(revision: &Revision) -> Self {
+        match revision.verdict {
+            RunVerdict::FailedHere => Self::Failed,
+            _ if revision.is_rolled_back => Self::RolledBack,
+            RunVerdict::Ran if revision.is_recent && revision.is_proven => Self::Worked,
+            RunVerdict::Ran if revision.is_recent => Self::LikelyWorked,
+            _ => Self::Unknown,
+        }
+    }
+
+    /// A proof is no reason to go back past a deploy that likely worked.
+    pub(super) fn has_worked(self) -> bool {
+        matches!(self, Self::Worked | Self::LikelyWorked)
+    }
 }
 
 /// A deploy between the present one and a target.
@@ -113,7 +120,7 @@ fn has_failed(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
         return true;
     }
     if let Some(revision) = revision_of(past, deploy) {
-        return revision.verdict == RunVerdict::FailedHere;
+        return Standing::of_whole(&revision) == Standing::Failed;
     }
     let remembered = past.world.task_log(&past.service.id).remembered.iter().map(|known| known.clue);
     let mut failures = remembered.filter(Clue::is_failure);
@@ -124,26 +131,6 @@ fn has_failed(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
 mod tests {
     use super::*;
     use crate::history::past::tests::{story, tag};
-
-    #[test]
-    fn the_last_that_worked_is_the_newest_that_ran_and_was_not_rolled_back() {
-        for (told, expected) in [
-            ("1 ran, tool 2", Some("1")),
-            ("1, tool 2", None),
-            ("1 ran, tool 2 ran, tool 3", Some("2")),
-            ("1 ran, tool 2 crashed, tool 3", Some("1")),
-            ("1 ran, tool 2, tool 3", Some("1")),
-            ("1 ran, pin 2, tool 3", Some("2")),
-            ("1 ran, pin 2 ran, undone 3, restart", Some("1")),
-            ("0 ran, pin 1, pin 2 ran, rollback 1", Some("0")),
-            ("1 ran, tool 2 ran, tool 1 ran, tool 3", Some("1")),
-        ] {
-            let sample = story(told);
-            let past = Past::of(&sample.world, &sample.service);
-            let found = last_that_worked(&past, |image| image == sample.service.image());
-            assert_eq!(found.map(|deploy| tag(deploy.image)), expected, "{told}");
-        }
-    }
 
     #[test]
     fn a_deploy_is_skipped_unless_it_failed_or_nothing_speaks_for_it() {

@@ -103,7 +103,7 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
         _ => return Vec::new(),
     };
     let (doc, mut restored) =
-        (pins::read(history.pins().ok().flatten().unwrap_or_default()), returned::restored(world, group));
+        (pins::read(world.pins(group).ok().flatten().unwrap_or_default()), returned::restored(world, group));
     let temporary = |service: &'a Service| {
         let Restored { image, mut parts } = restored.remove(&service.id).unwrap_or_default();
         let owned = world.managed(group).and_then(|managed| managed.layout.pin(service)).or(service.label(STACK_IMAGE));

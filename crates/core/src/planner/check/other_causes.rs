@@ -1,7 +1,7 @@
 //! Warnings that a plan may not address why a service fails, or may cost its way back.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{describe_edits, is_failing, last_good, offered, revisions};
+use crate::history::{describe_edits, is_failing, offered, revisions, worked_with_other_parts};
 use crate::plan::{ImageStep, Step};
 use crate::planner::about;
 use crate::reference::{same, short};
@@ -45,7 +45,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
     let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
         // Its write replaces no task, but it overwrites the previous spec all the same.
         let warning = other_edit(world, service, Some("this plan does not undo that"))?;
-        return can_undo(world, service).then_some(warning);
+        return worked_with_other_parts(world, service).then_some(warning);
     };
     // Its task runs, and that proves nothing.
     if world.state(&service.id) == HealthState::Degraded && is_rollback {
@@ -130,12 +130,6 @@ fn risk(world: &World, service: &Service) -> String {
     }
 }
 
-/// Returns whether the engine has a copy of a revision without the edit that is not known to fail.
-fn can_undo(world: &World, service: &Service) -> bool {
-    let all = revisions(world, service);
-    last_good(&all).is_some_and(|good| all[0].has_other_parts(good))
-}
-
 /// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
 fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     let all = revisions(world, service);
@@ -145,7 +139,7 @@ fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
         Command::Rollback(service.name.clone(), vec![Flag::WithAll]) + " can undo that edit"
     };
     let is_released = world.releases(&GroupKey::of(service)).worked(&service.name).next().is_some();
-    match (can_undo(world, service), is_posted && !is_released) {
+    match (worked_with_other_parts(world, service), is_posted && !is_released) {
         (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
         (true, false) => rollback,
         (false, _) => copy_is_gone(world, &service.name),

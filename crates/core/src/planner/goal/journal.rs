@@ -17,7 +17,7 @@ pub(super) fn require_journal(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         draft.wants.insert(FactQuery::Journal);
     }
     if input.kind != PlanKind::Nodes {
-        draft.wants.extend(input.history.pins().err().map(|change| FactQuery::Record(change.to_owned())));
+        draft.wants.extend(input.world.pins(input.group).err().map(|change| FactQuery::Record(change.to_owned())));
         draft.findings.extend(unreadable_pins(input));
     }
 }

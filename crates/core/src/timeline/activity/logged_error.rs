@@ -140,6 +140,11 @@ impl LoggedError {
 }
 
 impl Activity {
+    /// Returns whether an error came in it during the span in which that was counted.
+    pub(crate) fn has(&self, error: &LoggedError) -> bool {
+        self.total_of(Period::since(start_of_second(error.first)), |event| error.sign.is(event)) > 0
+    }
+
     /// Lists its errors as of a time. Each failing route is one, so that an old failure hides no new one, and so are all of them together.
     pub(crate) fn errors(&self, now: Time) -> Vec<LoggedError> {
         let events = self.by_frequency();

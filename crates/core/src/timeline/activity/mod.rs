@@ -170,7 +170,12 @@ impl Activity {
             let own = self.counts.entry(event).or_default();
             *own = Counts::sum([&*own, &counts]);
         }
-        self.examples.extend(other.examples);
+        for (event, mut words) in other.examples {
+            if let Some(earlier) = self.examples.get(&event).filter(|earlier| !earlier.calls.is_empty()) {
+                Arc::make_mut(&mut words).add_calls(&earlier.calls);
+            }
+            self.examples.insert(event, words);
+        }
         self.has_start |= other.has_start;
         self.is_of_proxy |= other.is_of_proxy;
     }

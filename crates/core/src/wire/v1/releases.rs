@@ -68,3 +68,30 @@ impl ReleasesOutput {
         );
     }
 }
+
+/// A release that a command has stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptRelease {
+    pub group: String,
+    pub number: u64,
+}
+
+/// The output of `pinnace releases enable --json`.
+#[derive(Clone, Debug, Serialize)]
+pub struct ReleasesEnabled {
+    pub enabled: bool,
+    /// How many are kept for each group.
+    pub keep: usize,
+    pub releases: Vec<KeptRelease>,
+    /// The groups that are not known to work yet.
+    pub not_stored: Vec<String>,
+}
+
+/// The output of `pinnace releases drop --json`, and of `disable`.
+#[derive(Clone, Debug, Serialize)]
+pub struct ReleasesRemoved {
+    /// Only `disable` has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    pub removed: usize,
+}

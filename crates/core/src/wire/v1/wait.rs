@@ -3,6 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use super::changes::NewErrorEntry;
 use crate::diagnosis::Diagnosis;
 use crate::swarm::GroupKey;
 
@@ -17,11 +18,19 @@ pub struct WaitOutput {
     pub recorded: Vec<String>,
     /// What `rollback --json` would have printed; null without a rollback.
     pub rollback: Value,
-    pub new_errors: Value,
-    pub verified: Vec<Value>,
+    pub new_errors: Vec<NewErrorEntry>,
+    pub verified: Vec<VerifiedSite>,
     /// The number of the release that has these specs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<u64>,
+}
+
+/// The answer of a site that had to work.
+#[derive(Clone, Debug, Serialize)]
+pub struct VerifiedSite {
+    pub url: String,
+    pub passed: bool,
+    pub text: String,
 }
 
 /// A service that decided an outcome other than `done`.

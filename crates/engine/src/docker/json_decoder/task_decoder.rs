@@ -68,6 +68,13 @@ struct TaskJson<'a> {
     spec: LenientMember<'a>,
     status: LenientMember<'a>,
     desired_state: LenientMember<'a>,
+    version: LenientMember<'a>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct VersionJson {
+    index: u64,
 }
 
 #[derive(Default, Deserialize)]
@@ -192,6 +199,7 @@ impl<'a> TaskDecoder<'a> {
             error: self.shared(status.err),
             container: container.as_ref().and_then(|it| it.id.text().get(..12).map(|id| clean(id).into())),
             host_ports: host_ports(status.port_status),
+            index: body.version.read::<VersionJson>().map_or(0, |version| version.index),
             exit_code: container
                 .filter(|it| state.is_over() && !it.id.text().is_empty())
                 .and_then(|it| it.exit_code.read()),

@@ -259,7 +259,7 @@ impl ChooserState {
 
 /// Returns the document of a group's pins in force; empty if there is none.
 fn in_force<'a>(cluster: &'a ClusterState, group: &GroupKey) -> &'a str {
-    cluster.world.history(group).pins().ok().flatten().unwrap_or_default()
+    cluster.world.pins(group).ok().flatten().unwrap_or_default()
 }
 
 impl Screen for ChooserState {

@@ -70,7 +70,7 @@ pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> 
         Action::PickImage => {
             let is_known = |(cluster, group): &(ClusterId, GroupKey)| {
                 let world = &model.clusters[*cluster].world;
-                world.knows_journal() && world.history(group).pins().is_ok()
+                world.knows_journal() && world.pins(group).is_ok()
             };
             if groups.keys().all(is_known) { Ok(()) } else { Err(Unavailable::Reading) }
         }

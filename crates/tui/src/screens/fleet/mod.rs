@@ -118,10 +118,13 @@ pub struct FleetState {
     pub(crate) spread_seen: Option<(ClusterId, Time)>,
 }
 
-/// Returns the place of the row to select without a choice: the first service in trouble, else the first unfinished
+/// Returns the place of the row to select without a choice: the head of the first incident, else the first unfinished
 /// change, else the first service if a filter is set, else the first row.
 pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clone), filter: &FleetFilter) -> usize {
-    let failing = |row: &FleetRow| row.service().is_some_and(|row| row.state.is_trouble());
+    let failing = |row: &FleetRow| match row {
+        FleetRow::Group(row) => row.bad_deploy.is_some() && filter.is_empty(),
+        row => row.service().is_some_and(|row| row.state.is_trouble() || row.is_root),
+    };
     let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
     let ailing = || {
         rows.clone().position(|row| row.service().is_some_and(|row| row.summary.status.condition == Condition::AtRisk))

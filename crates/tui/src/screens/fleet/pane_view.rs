@@ -63,7 +63,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
     let world = model.world();
     let note = format!("{} of {}", group.kind.as_str(), counted(world.member_ids(group).len(), "service"));
     let mut pane = Pane::new(model, Title::new(clean(&group.name)).with_note(styled(StyleRole::Dim, note)));
-    let doc = world.history(group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let doc = world.pins(group).ok().flatten().map(pins::read).unwrap_or_default();
     let pin = |(scope, image): (&PinScope, &String)| {
         let name = scope.name();
         clean(&format!("{name} {}", if image == MANIFEST { MANIFEST.to_owned() } else { short(image) }))

@@ -201,6 +201,10 @@ impl RowView<'_> {
         if let Some(change) = &row.unfinished {
             return Row::new([name, cluster, styled(StyleRole::Waiting, change)]);
         }
+        if let Some((services, at)) = row.bad_deploy {
+            let when = at.map(|at| format!(", {}", ago_in_words(self.model, at))).unwrap_or_default();
+            name.push((status.role, format!("   {services} services fail since one deploy{when}")));
+        }
         if row.open {
             return Row::line(name);
         }

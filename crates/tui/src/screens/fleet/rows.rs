@@ -195,6 +195,8 @@ pub struct GroupRow {
     pub returned: usize,
     /// Set if the log of a running service was not read.
     pub has_unchecked: bool,
+    /// The number of its services that one deploy has broken, if that is several, and the time of that deploy.
+    pub bad_deploy: Option<(usize, Option<Time>)>,
     /// The description of the group's unfinished change, if it has one.
     pub unfinished: Option<String>,
     /// True if the cluster does not answer, so that all this is as it was last known.

@@ -190,7 +190,7 @@ impl PinsState {
 
     /// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
     fn follow_pins_in_force(&mut self, world: &World) {
-        let Some(in_force) = world.knows_journal().then(|| world.history(&self.group).pins().ok()).flatten() else {
+        let Some(in_force) = world.knows_journal().then(|| world.pins(&self.group).ok()).flatten() else {
             return;
         };
         let service = self.service.as_ref().and_then(|name| world.service_named(name));
@@ -488,7 +488,7 @@ impl Screen for PinsState {
             return BTreeSet::from([FactQuery::Journal]);
         }
         let Some(text) = self.text() else {
-            let unread = world.history(&self.group).pins().err();
+            let unread = world.pins(&self.group).err();
             return unread.map(|change| FactQuery::Record(change.to_owned())).into_iter().collect();
         };
         // Nothing is looked up for the text during the pause after an edit.

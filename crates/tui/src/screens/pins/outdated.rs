@@ -75,7 +75,7 @@ impl OutdatedState {
         self.table.newer = all.into_iter().map(|row| (row.service.clone(), row)).collect();
 
         for group in self.table.rows.iter().map(|row| &row.group).filter(|_| world.knows_journal()) {
-            let Ok(in_force) = world.history(group).pins() else { continue };
+            let Ok(in_force) = world.pins(group) else { continue };
             let fresh = || EditedPins {
                 spares_running_images: true,
                 ..EditedPins::open(in_force, in_force.unwrap_or_default(), &SavedDraft::None)

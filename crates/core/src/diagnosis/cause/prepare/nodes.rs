@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::diagnosis::cause::complaint::Complaint;
 use crate::diagnosis::cause::rules::node::NodeFacts;
 use crate::diagnosis::cause::trouble::Trouble;
 use crate::swarm::NodeId;
@@ -40,7 +41,7 @@ pub(in crate::diagnosis::cause) fn is_about_machine(trouble: &Trouble<'_>) -> bo
 /// Returns whether another service, on another node, works with the host that a service cannot connect to.
 fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> bool {
     let world = trouble.world;
-    let named = trouble.named_services().into_iter().flat_map(|server| world.clients_of(server));
+    let named = Complaint::of_crashes(trouble).named_services().into_iter().flat_map(|server| world.clients_of(server));
     let hosts = trouble.last_words().into_iter().flat_map(|words| &words.addresses);
     let naming = hosts.flat_map(|(host, _)| world.naming(*host));
 

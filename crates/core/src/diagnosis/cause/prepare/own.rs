@@ -152,7 +152,7 @@ fn pointer(trouble: &Trouble<'_>) -> Pointer {
     } else if matches!(&words.addresses[..], [(_, host)] if host.contains('.')) {
         Pointer::OutsideHost
     } else if words.topic == Topic::Timeout
-        && !trouble.named_services().is_empty()
+        && !trouble.world.named_in(trouble.service, words).is_empty()
         && trouble.failing_nodes().len() == 1
     {
         Pointer::Route

@@ -1,10 +1,12 @@
 //! The facts about a service that a failing one uses, and about its other clients.
 
-use crate::diagnosis::cause::rules::limits::{LATE_START, RESTART, STILL_FAILING};
+use crate::diagnosis::cause::complaint::Complaint;
+use crate::diagnosis::cause::rules::limits::{LATE_START, RESTART, STILL_FAILING, WRITES_OF_CRASH};
 use crate::diagnosis::cause::rules::peer::{Client, PeerFacts};
-use crate::diagnosis::cause::suspect::UsedService;
 use crate::diagnosis::cause::trouble::Trouble;
+use crate::diagnosis::cause::used_service::UsedService;
 use crate::swarm::{Service, Task, TaskState};
+use crate::time::Time;
 use crate::timeline::limits::SLACK;
 use crate::world::World;
 
@@ -12,37 +14,56 @@ use crate::world::World;
 const CLIENTS: usize = 32;
 
 pub(in crate::diagnosis::cause) fn peer<'a>(
-    trouble: &Trouble<'a>,
+    complaint: &Complaint<'_, 'a>,
     used: &UsedService<'a>,
     is_named: bool,
 ) -> PeerFacts {
-    let world = trouble.world;
+    let Complaint { world, began, last_failure, own_deploy, crashes, .. } = *complaint;
     let mut between = used.through.iter().map(|name| Trouble::of(world, world.service_named(name)?));
+    let survivors = crashes.map(Trouble::survivors).unwrap_or_default();
     PeerFacts {
-        began: trouble.began,
-        last_failure: trouble.failures.first().and_then(|task| task.since),
-        topic: trouble.topic(),
+        began,
+        last_failure,
+        topic: complaint.topic(),
+        runs: crashes.is_none(),
+        own_deploy,
+        worked_at: crashes.and_then(|trouble| worked_at(trouble, used)),
         is_named,
-        is_behind_running: is_named && between.any(|other| other.is_none_or(|other| !other.is_down())),
-        has_returned: has_returned(trouble, used),
-        has_later_survivor: trouble.survivors().iter().any(|task| task.created > used.at),
-        other_clients: other_clients(trouble, used)
+        is_behind_running: between.any(|other| other.is_none_or(|other| !other.is_down())),
+        has_returned: crashes.is_some_and(|trouble| has_returned(trouble, used)),
+        has_later_survivor: survivors.iter().any(|task| task.created > used.at),
+        other_clients: other_clients(complaint, used)
             .into_iter()
             .filter_map(|other| client(world, other, used))
             .collect(),
     }
 }
 
+/// Returns a time at which a service was not crashing yet: that of a deploy which Docker completed, or the earliest at which the
+/// crash loop can have begun. Each crash takes some writes, so the number of all writes since one of its server limits their number.
+fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
+    let completed = trouble.deploy.as_ref().filter(|_| trouble.passed_monitor()).map(|deploy| deploy.at);
+    let Some((server, first)) = used.service.zip(trouble.failures.last()) else { return completed };
+    let cycle = trouble.failures.iter().map(|task| task.lifetime()).max()?;
+    let starts = trouble.world.running_tasks(&server.id).map(|task| (task.index, task.since));
+    let writes = starts.chain([(server.index, server.updated)]).filter(|(index, _)| *index < first.index);
+    let earliest = writes.filter_map(|(index, written)| {
+        let crashes = u32::try_from((first.index - index) / WRITES_OF_CRASH + 1).ok()?;
+        Some(first.since?.before(cycle.checked_mul(crashes)?)).filter(|earliest| Some(*earliest) > written)
+    });
+    earliest.max().max(completed)
+}
+
 /// Lists the other clients of a service that changed. Nothing about one that is down depends on them.
 pub(in crate::diagnosis::cause) fn other_clients<'a>(
-    trouble: &Trouble<'a>,
+    complaint: &Complaint<'_, 'a>,
     used: &UsedService<'a>,
 ) -> Vec<&'a Service> {
     if !used.event.is_change() {
         return Vec::new();
     }
-    let clients = used.service.into_iter().flat_map(|server| trouble.world.clients_of(server));
-    let others = clients.filter(|client| client.id != trouble.service.id).take(CLIENTS);
+    let clients = used.service.into_iter().flat_map(|server| complaint.world.clients_of(server));
+    let others = clients.filter(|client| client.id != complaint.service.id).take(CLIENTS);
     others.filter(|client| !used.through.contains(&&*client.name)).collect()
 }
 

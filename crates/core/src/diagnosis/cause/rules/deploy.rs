@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use super::Beginning;
-use super::limits::{EDIT_FOLLOWS, FIRST_FAILURE, FRESH_DEPLOY, SLOW_CRASH};
+use super::limits::{EDIT_FOLLOWS, FIRST_FAILURE, SLOW_CRASH};
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::history::Deploy;
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
-use crate::timeline::limits::{LONGEST_PULL, SETTLED};
+use crate::timeline::limits::{LONGEST_PULL, NEW_REVISION, SETTLED};
 
 /// How the tasks of a deploy began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -116,7 +116,7 @@ impl<'a> DeployFacts<'a> {
             });
         }
 
-        if self.began.at.since(deploy.at) > FRESH_DEPLOY {
+        if self.began.at.since(deploy.at) > NEW_REVISION {
             return None;
         }
         let is_lack_told = self.memory == Some(Link::Proven) || self.topic == Topic::Memory;
@@ -166,7 +166,7 @@ mod tests {
     }
 
     fn later(is_forgotten: bool) -> DeployFacts<'static> {
-        let began = Beginning { at: Time(0).after(LATER), is_forgotten, is_rollout_start: false };
+        let began = Beginning { at: Time(0).after(LATER), is_forgotten, slack: Duration::ZERO };
         DeployFacts { began, quiet_time: LATER, ..at_once() }
     }
 

@@ -8,8 +8,9 @@ pub(super) mod peer;
 pub(super) mod placement;
 pub(super) mod resource;
 
+use std::time::Duration;
+
 use crate::time::Time;
-use crate::timeline::limits::{CERTAIN_DEPLOY, SLACK};
 
 /// When a trouble began.
 #[derive(Clone, Copy, Debug, Default)]
@@ -17,12 +18,12 @@ pub(in crate::diagnosis) struct Beginning {
     pub at: Time,
     /// Set if it may have begun before: the engine keeps five tasks of a slot.
     pub is_forgotten: bool,
-    /// Set if `at` is the start of the rollout that the first crashes paused. That does not put them before the other writes of the deploy.
-    pub is_rollout_start: bool,
+    /// By how much its cause may seem to have come later.
+    pub slack: Duration,
 }
 
 impl Beginning {
     pub(crate) fn may_follow(self, event: Time) -> bool {
-        event.since(self.at) <= if self.is_rollout_start { CERTAIN_DEPLOY } else { SLACK }
+        event.since(self.at) <= self.slack
     }
 }

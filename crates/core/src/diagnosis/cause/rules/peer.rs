@@ -1,12 +1,12 @@
-//! The rule about a service that a failing one uses.
-
-use std::time::Duration;
+//! The rule about a service that a failing one uses, whether that crashes or logs errors.
 
 use super::Beginning;
-use super::limits::{CHANGE_BEFORE_FORGOTTEN, CLIENT_FOLLOWS, OUTAGE_BEFORE_FORGOTTEN, RESTART};
-use crate::diagnosis::cause::suspect::{Cause, Event, Link, Objection, Suspect, UsedService};
+use super::limits::{CLIENT_FOLLOWS, RESTART};
+use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
+use crate::diagnosis::cause::used_service::{Event, UsedService};
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
+use crate::timeline::limits::{CERTAIN_DEPLOY, NEW_REVISION, SLACK};
 
 /// How another client of a server fares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +29,12 @@ pub(in crate::diagnosis::cause) struct PeerFacts {
     pub began: Beginning,
     pub last_failure: Option<Time>,
     pub topic: Topic,
+    /// Set if the client's tasks keep running. Their log then says what they lack, which a crash often does not.
+    pub runs: bool,
+    /// When the client got its present revision.
+    pub own_deploy: Option<Time>,
+    /// A time at which the client is known to have worked, although Docker has forgotten when it began to fail.
+    pub worked_at: Option<Time>,
     /// Set if the error names the server, or the first service on the way to it. Otherwise only the spec does.
     pub is_named: bool,
     /// Set if a service on the way to it is up.
@@ -49,19 +55,18 @@ impl PeerFacts {
         if matches!(used.event, Event::Absent) {
             return Suspect::new(Cause::Service(used), Link::NoSuchName);
         }
-        // A service that the error names and that is down explains it, however long ago its own cause began.
-        if !used.event.is_change() && self.is_named && !self.is_behind_running {
+        // A service that is down explains an error about it, however long ago its own cause began.
+        let is_meant = self.is_named || (self.runs && self.topic.is_about_peer());
+        if !used.event.is_change() && is_meant && !self.is_behind_running {
             return Suspect::new(Cause::Service(used), link);
         }
 
-        let mut is_linked = used.at.is_none_or(|at| self.began.at.since(at) <= self.reach(&used.event));
+        let has_sign = self.is_named || self.topic.is_about_peer() || self.has(Client::Broke);
+        let is_linked = self.may_have_begun_with(&used) && (has_sign || self.is_linked_by_time(&used));
         let mut objection = None;
-        if is_linked && used.event.is_change() {
-            is_linked = self.is_named || self.topic.is_about_peer() || self.has(Client::Broke);
-            if is_linked {
-                used.fails_others = self.has(Client::Broke) || self.has(Client::Complains);
-                objection = self.objection_to_change(&used);
-            }
+        if is_linked && has_sign && used.event.is_change() {
+            used.fails_others = self.has(Client::Broke) || self.has(Client::Complains);
+            objection = self.objection_to_change(&used);
         }
         if used.at.is_some_and(|at| !self.began.may_follow(at)) {
             objection = Some(Objection::TroubleIsOlder);
@@ -69,14 +74,30 @@ impl PeerFacts {
         Suspect { cause: Cause::Service(used), link: is_linked.then_some(link), objection }
     }
 
-    /// Returns how long before the oldest known failure an event may be.
-    fn reach(&self, event: &Event<'_>) -> Duration {
-        match (self.began.is_forgotten, event.is_change()) {
-            // A timeout is as likely about the way to it.
-            (true, true) if self.topic != Topic::Timeout => CHANGE_BEFORE_FORGOTTEN,
-            (true, false) => OUTAGE_BEFORE_FORGOTTEN,
-            _ => CLIENT_FOLLOWS,
+    /// Returns whether the client is not known to have worked after an event. Of a crash loop, Docker keeps only the last minute, so
+    /// the time since the event says nothing.
+    fn may_have_begun_with(&self, used: &UsedService<'_>) -> bool {
+        let Some(at) = used.at else { return true };
+        // A timeout is as likely about the way to a server that runs.
+        let is_route = used.event.is_change() && self.topic == Topic::Timeout;
+        let is_open = self.began.is_forgotten && !self.runs && !is_route;
+        let reach = if is_open { NEW_REVISION } else { CLIENT_FOLLOWS };
+        self.began.at.since(at) <= reach && self.worked_at <= Some(at.after(CLIENT_FOLLOWS))
+    }
+
+    /// Returns whether an event is a suspect although no error is about a server. New answers can break a client in any way.
+    fn is_linked_by_time(&self, used: &UsedService<'_>) -> bool {
+        if self.runs {
+            return used.through.is_empty() && !matches!(used.event, Event::Restarted) && self.came_last(used);
         }
+        !used.event.is_change() && used.at.is_none_or(|at| self.own_deploy <= Some(at.after(CLIENT_FOLLOWS)))
+    }
+
+    /// Returns whether an event is known to have come after the client's own deploy, and before its trouble.
+    fn came_last(&self, used: &UsedService<'_>) -> bool {
+        // An outage is dated by its first crash, which its clients may notice sooner.
+        let is_before = !used.event.is_change() || used.at <= Some(self.began.at.after(SLACK));
+        !self.began.is_forgotten && is_before && used.at > self.own_deploy.map(|at| at.after(CERTAIN_DEPLOY))
     }
 
     fn objection_to_change(&self, used: &UsedService<'_>) -> Option<Objection> {
@@ -88,6 +109,10 @@ impl PeerFacts {
         }
         // That it works now says nothing about a failure while it restarted.
         if used.fails_others || self.last_failure <= used.at.map(|at| at.after(RESTART)) {
+            return None;
+        }
+        // A password or a name can be wrong for one client alone.
+        if matches!(self.topic, Topic::Password | Topic::Unresolved) && self.came_last(used) {
             return None;
         }
         if self.has(Client::Works) {
@@ -108,7 +133,7 @@ mod tests {
     /// A client that has failed to connect from so many seconds after the event on.
     fn after(seconds: i64, is_forgotten: bool) -> PeerFacts {
         PeerFacts {
-            began: Beginning { at: Time(seconds * 1000), is_forgotten, is_rollout_start: false },
+            began: Beginning { at: Time(seconds * 1000), is_forgotten, slack: SLACK },
             last_failure: Some(Time(7_200_000)),
             topic: Topic::Connection,
             ..PeerFacts::default()
@@ -131,6 +156,8 @@ mod tests {
     fn a_server_is_linked_by_its_name_and_the_time() {
         let used = Some(Link::Used);
         let works = Some(Objection::WorksForOthers);
+        let later = Some(Time(3_600_000));
+        let erring = PeerFacts { runs: true, topic: Topic::OtherError, ..beside(&[Client::Works]) };
         for (row, (event, facts, link, objection)) in [
             (Event::Fails, after(5, false), used, None),
             (Event::Fails, after(600, false), None, None),
@@ -147,6 +174,18 @@ mod tests {
             (Event::Restarted, beside(&[Client::Works]), used, works),
             (Event::Restarted, beside(&[Client::Works, Client::Complains]), used, None),
             (Event::Restarted, PeerFacts { has_later_survivor: true, ..beside(&[]) }, used, works),
+            (Event::Restarted, PeerFacts { topic: Topic::Password, ..beside(&[Client::Works]) }, used, None),
+            // However late the operator comes, unless the client has worked since.
+            (Event::Restarted, after(7200, true), used, None),
+            (Event::Restarted, PeerFacts { worked_at: Some(Time(600_000)), ..after(7200, true) }, None, None),
+            (Event::Fails, PeerFacts { topic: Topic::NoError, ..after(7200, true) }, used, None),
+            (Event::Fails, PeerFacts { topic: Topic::NoError, own_deploy: later, ..after(7200, true) }, None, None),
+            // A client that runs.
+            (Event::Fails, PeerFacts { runs: true, ..after(600, false) }, used, None),
+            (Event::Restarted, PeerFacts { runs: true, ..after(600, true) }, None, None),
+            (Event::Changed(Box::default()), erring.clone(), used, None),
+            (Event::Changed(Box::default()), PeerFacts { own_deploy: Some(Time(0)), ..erring.clone() }, None, None),
+            (Event::Restarted, erring.clone(), None, None),
         ]
         .into_iter()
         .enumerate()

@@ -7,8 +7,9 @@ use super::access::Request;
 use super::level::is_date_word;
 use super::record::{Record, RecordReader};
 use super::{Quoter, SEARCHED};
+use crate::swarm::host_names::host_words;
 use crate::swarm::logs::LogOrigin;
-use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::postmortem::{Calls, LastWords, MOST_CALLS, Topic};
 use crate::time::Time;
 use crate::timeline::activity::{Activity, Answer, Event, LineKind, Route};
 
@@ -34,6 +35,8 @@ struct Tally {
     activity: Activity,
     /// The newest record of each event that may be quoted.
     newest: BTreeMap<Event, Record>,
+    /// The addresses in all records of those events.
+    calls: BTreeMap<Event, Calls>,
 }
 
 fn hash<'a>(words: impl Iterator<Item = &'a str>) -> u64 {
@@ -63,7 +66,8 @@ fn answer_to(request: &Request) -> Answer {
 }
 
 impl Tally {
-    fn take(&mut self, at: Time, record: Record) {
+    /// `line` is that of a request.
+    fn take(&mut self, at: Time, record: Record, line: &str) {
         let event = match &record {
             Record::Request(request) => {
                 self.activity.is_of_proxy |= request.is_of_proxy;
@@ -77,7 +81,26 @@ impl Tally {
         let is_plain = matches!(event, Event::Other(_) | Event::Request(_, Answer::Served));
         let has_room = self.newest.len() < HELD || !matches!(event, Event::Request(_, Answer::Refused));
         if !is_plain && (self.newest.contains_key(&event) || (has_room && self.newest.len() < 2 * HELD)) {
+            match &record {
+                // A proxy writes its server as a URL, and its visitor without one.
+                Record::Request(request) if request.is_of_proxy && request.has_failed() => {
+                    line.split("://")
+                        .skip(1)
+                        .for_each(|url| self.note_calls(event, url.split('"').next().unwrap_or(url)));
+                }
+                Record::Error(error) | Record::Warning(error) => self.note_calls(event, &error.telling_text()),
+                _ => {}
+            }
             self.newest.insert(event, record);
+        }
+    }
+
+    fn note_calls(&mut self, event: Event, text: &str) {
+        for address in host_words(text).filter(|word| word.is_address).filter_map(|word| word.text.parse().ok()) {
+            let calls = self.calls.entry(event).or_default();
+            if calls.len() < MOST_CALLS {
+                calls.insert(address, None);
+            }
         }
     }
 }
@@ -85,7 +108,7 @@ impl Tally {
 impl LogCounter {
     pub fn push(&mut self, at: Time, origin: LogOrigin, line: &str) {
         let stream = &mut self.streams[usize::from(origin == LogOrigin::Err)];
-        stream.push(at, line, |at, record| self.tally.take(at, record));
+        stream.push(at, line, |at, record| self.tally.take(at, record, line));
 
         let mut kept =
             if self.last_lines.len() < SEARCHED { None } else { self.last_lines.pop_front() }.unwrap_or_default();
@@ -96,7 +119,7 @@ impl LogCounter {
     /// Counts the last records, and returns whether there are any to quote.
     pub fn finish(&mut self) -> bool {
         for stream in &mut self.streams {
-            stream.finish(|at, record| self.tally.take(at, record));
+            stream.finish(|at, record| self.tally.take(at, record, ""));
         }
         !self.tally.newest.is_empty()
     }
@@ -110,7 +133,7 @@ impl LogCounter {
     /// Returns the counts with their examples, for a task with these variables (`NAME=value`) and this command.
     pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
         self.finish();
-        let Tally { mut activity, newest } = self.tally;
+        let Tally { mut activity, newest, mut calls } = self.tally;
         let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), variables, command);
         let mut quoted: BTreeMap<Option<Answer>, usize> = BTreeMap::new();
         for event in activity.by_frequency() {
@@ -118,14 +141,17 @@ impl LogCounter {
             let quoted =
                 quoted.entry(if let Event::Request(_, answer) = event { Some(answer) } else { None }).or_default();
             *quoted += 1;
-            match record {
-                _ if *quoted > QUOTED => {}
-                Record::Request(request) => activity.quote(event, words_of(request, &quoter)),
+            let words = match record {
+                _ if *quoted > QUOTED => continue,
+                Record::Request(request) => words_of(request, &quoter),
                 Record::Error(error) | Record::Warning(error) => {
-                    activity.quote(event, quoter.words(&Vec::from_iter(&error.lines), error.main));
+                    quoter.words(&Vec::from_iter(&error.lines), error.main)
                 }
-                Record::Other(_) => {}
-            }
+                Record::Other(_) => continue,
+            };
+            let is_call = words.topic.is_about_peer() || matches!(record, Record::Request(_));
+            let calls = calls.remove(&event).filter(|_| is_call).unwrap_or_default();
+            activity.quote(event, LastWords { calls, ..words });
         }
         activity
     }

@@ -1,6 +1,7 @@
 //! The step that gives a service an image, whatever the goal: its edits, credentials, pace and effect.
 
 pub(super) mod builds;
+mod earlier_orders;
 pub(super) mod leftover_hold;
 pub(super) mod rebuilt;
 
@@ -9,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::history::external_deploy_detection::workload_queries;
-use crate::history::{earlier_orders, landings};
+use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::plan::StepParts;
 use crate::plan::{
@@ -122,7 +123,11 @@ fn pace(
     if input.world.timeline(service).has_finished() {
         return None;
     }
-    let pace = Pace::toward(service, earlier_orders(input.world, input.group, service, &target.image), choice)?;
+    let pace = Pace::toward(
+        service,
+        earlier_orders::earlier_orders(input.world, input.group, service, &target.image),
+        choice,
+    )?;
     // See `Task::AWAITED_STOP`.
     let is_slow = input.world.tasks(&service.id).iter().any(Task::waits_for_node);
     // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.

@@ -1,5 +1,6 @@
 //! Why a rollback leaves services as they are. These findings are on the services that stay down, which decides the exit code.
 
+use crate::diagnosis::cause::root_cause;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{DockerRollback, is_mended_by_docker, revisions};
 use crate::plan::{PlanKind, Scope};
@@ -61,7 +62,10 @@ pub(crate) fn dead_end_findings(
     for DeadEnd { scope, cause, mut services } in dead_ends {
         let before = findings.len();
         services.retain(|name| {
-            let found = world.service_named(name).and_then(|service| other_cause(input, service, Severity::Info));
+            let victim = world
+                .service_named(name)
+                .filter(|service| world.is_unsettled(service) || root_cause(world, service).is_some());
+            let found = victim.and_then(|service| other_cause(input, service, Severity::Info));
             let Some(found) = found else { return true };
             let finding =
                 Finding::new(Severity::Info, Code::NoWayBack, name.clone(), format!("{outcome}: {}", found.message));

@@ -64,16 +64,21 @@ pub(crate) fn default_targets(
     // Beside a good way back, its warning would hold that up.
     if ways.is_empty() && draft.wants.is_empty() && !input.options.rollback.image_only {
         for mut dead_end in dead_ends.split_off(first) {
-            let before = ways.len();
-            if dead_end.cause == DeadEndCause::NoneKnown {
-                for name in std::mem::take(&mut dead_end.services) {
-                    match try_previous_spec(input, draft, scope, &name) {
-                        Some(way) => ways.push(way),
-                        None => dead_end.services.push(name),
-                    }
-                }
+            if dead_end.cause != DeadEndCause::NoneKnown || dead_end.services.is_empty() {
+                dead_ends.push(dead_end);
+                continue;
             }
-            if ways.len() == before || !dead_end.services.is_empty() {
+            dead_end.services.retain(|name| {
+                let Some((service, way)) = with_last_resort(input, name) else { return true };
+                if is_spared(input, draft, scope, service) {
+                    dead_ends.push(DeadEnd::new(scope, DeadEndCause::OneShot, &[service]));
+                    return false;
+                }
+                let Some(way) = try_previous_spec(input, draft, scope, service, way) else { return true };
+                ways.push(way);
+                false
+            });
+            if !dead_end.services.is_empty() {
                 dead_ends.push(dead_end);
             }
         }
@@ -96,17 +101,19 @@ pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
     input.world.timeline(service).may_be_job() && !periodic::is_idle(input, service)
 }
 
+fn with_last_resort<'a>(input: &Inputs<'a>, name: &str) -> Option<(&'a Service, RollbackTarget)> {
+    let service = input.world.service_named(name)?;
+    let past = input.past(service);
+    Some((service, last_resort(&past).filter(|_| !is_mended_by_docker(&past))?))
+}
+
 fn try_previous_spec(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     scope: &Scope,
-    name: &str,
+    service: &Service,
+    way: RollbackTarget,
 ) -> Option<(Service, RollbackTarget)> {
-    let service = input.world.service_named(name)?;
-    let way = last_resort(&input.past(service))?;
-    if is_spared(input, draft, scope, service) || is_mended_by_docker(&input.past(service)) {
-        return None;
-    }
     let previous = way.revision.as_deref();
     if previous.is_none() && service.has_new_revision() {
         // The check of its image warns that it is not known to have run.
@@ -506,7 +513,7 @@ fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
 
 /// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
-    let Some((root, remedy)) = root_cause(input.world, service) else { return false };
+    let Some((root, Some(remedy))) = root_cause(input.world, service) else { return false };
     if !is_innocent(input.world, service) {
         return false;
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::{Question, StepProgress, TaskLine};
-use pinnace_core::diagnosis::cause::diagnose;
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::plan::{Step, StepState, TaskWords};
 use pinnace_core::reference::image_at;
 use pinnace_core::swarm::NodeState;
@@ -89,8 +89,8 @@ impl ChangeView<'_> {
         let newest = one.world.history(&self.screen.group).newest_first().next();
         let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.ticket.seq == newest.ticket.seq);
         if is_newest
-            && let Some(found) =
-                planned.and_then(|step| diagnose(&one.world, &one.facts, one.world.services.get(step.service()?.id)?))
+            && let Some(service) = planned.and_then(|step| one.world.services.get(step.service()?.id))
+            && let Some(found) = ServiceReport::of(&one.world, &one.facts, service).diagnosis
         {
             if let Some(words) = &found.last_words {
                 let role = if found.log_label() == "log" { StyleRole::Dim } else { StyleRole::Failing };

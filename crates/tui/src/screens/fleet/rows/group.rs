@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::causes;
-use pinnace_core::diagnosis::concerns;
-use pinnace_core::diagnosis::erring::has_own_errors;
+use pinnace_core::diagnosis::cause::erring::has_own_errors;
 use pinnace_core::diagnosis::running_logs::is_unchecked;
+use pinnace_core::diagnosis::{ServiceReport, concerns};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{self, PinDoc};
 use pinnace_core::plan::Step;
+use pinnace_core::report::incidents::incidents;
 use pinnace_core::report::summary::{LastChange, Status};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, is_postgres};
@@ -68,6 +69,7 @@ pub(super) struct GroupMember<'a> {
     has_returned: bool,
     /// What other services lose because of it.
     caused: ServiceLoss,
+    /// True if it has a concern, or others log errors because of it.
     has_concern: bool,
 }
 
@@ -129,7 +131,7 @@ impl<'a> GroupMembers<'a> {
             view.filter.passes_missing(key, &step.name, &step.member, &step.values(str::to_owned).to)
         };
         let missing = view.world.missing(key).into_iter().filter(passes).collect();
-        let pins = view.world.history(key).pins().ok().flatten().map(pins::read);
+        let pins = view.world.pins(key).ok().flatten().map(pins::read);
         let has_drifted = |service: &Service| view.due(key, pins.as_ref(), service).is_some();
         let passes =
             |service: &&Service| view.filter.passes((view.world, view.facts), key, service, || has_drifted(service));
@@ -137,7 +139,8 @@ impl<'a> GroupMembers<'a> {
         let member = |service: &'a Service| GroupMember {
             service,
             health: view.world.health(&service.id),
-            has_concern: !concerns::of(view.world, service).is_empty(),
+            has_concern: !concerns::of(view.world, service).is_empty()
+                || causes(view.world).roots.contains_key(&service.id),
             has_returned: returned.contains_key(&service.id),
             caused: ServiceLoss::caused_by(view.world, &service.id),
         };
@@ -152,9 +155,8 @@ impl<'a> GroupMembers<'a> {
         let caused = self.services.iter().map(|member| member.caused).min().unwrap_or(ServiceLoss::None);
         let loss =
             self.services.iter().map(|member| ServiceLoss::of(view.world, &member.service.id)).fold(caused, Ord::min);
-        let victims_of =
-            |member: &GroupMember<'_>| causes(view.world).roots.get(&member.service.id).map(|root| &root.victims);
-        let mut victims = self.services.iter().filter_map(victims_of).flatten();
+        let roots = self.services.iter().filter_map(|member| causes(view.world).roots.get(&member.service.id));
+        let mut victims = roots.flat_map(|root| root.victims.iter().chain(&root.erring));
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).count();
         let due = |GroupMember { service, .. }: &GroupMember<'_>| {
             Some((service.id.clone(), view.due(key, self.pins.as_ref(), service)?))
@@ -208,10 +210,24 @@ impl<'a> GroupMembers<'a> {
             drifted: self.services.iter().filter(has_drifted).count(),
             returned: self.services.iter().filter(|member| member.has_returned).count(),
             has_unchecked: self.services.iter().any(|member| is_unchecked(view.world, member.service)),
+            bad_deploy: open.then(|| self.bad_deploy(view)).flatten(),
             unfinished: view.world.history(key).unfinished().map(changes::describe),
             is_old: is_old(view.world),
             cluster: view.flat.map(clean),
         }
+    }
+
+    fn bad_deploy(&self, view: &FleetRowsInput<'_>) -> Option<(usize, Option<Time>)> {
+        // No deploy is blamed for a service of which nothing was read.
+        let is_read = |member: &&GroupMember<'_>| view.world.knows_history(&member.service.id);
+        let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).filter(is_read);
+        let loud: Vec<&Service> = loud.map(|member| member.service).collect();
+        if loud.len() < 2 {
+            return None;
+        }
+        let reports: Vec<_> = loud.iter().map(|service| ServiceReport::of(view.world, view.facts, service)).collect();
+        let incident = incidents(view.world, &reports).into_iter().find(|incident| !incident.alike.is_empty())?;
+        Some((1 + incident.alike.len(), LastChange::of(incident.head.service).at))
     }
 
     /// Builds the rows of the services that are at least this urgent, under the cursor, or missing.

@@ -1,7 +1,7 @@
 //! The construction of a service's row.
 
 use pinnace_core::diagnosis::cause::causes;
-use pinnace_core::diagnosis::erring::has_own_errors;
+use pinnace_core::diagnosis::cause::erring::has_own_errors;
 use pinnace_core::history::returned;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::PinDoc;

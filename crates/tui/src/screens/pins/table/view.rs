@@ -342,7 +342,7 @@ fn consequences(cluster: &ClusterState, row: &PinRow, text: &EditedPins) -> Vec<
     let doc = &text.doc;
     let ClusterState { world, facts, .. } = cluster;
     let Some(service) = row.members(world).next() else { return Vec::new() };
-    let in_force = world.history(&row.group).pins().ok().flatten().map(pins::read).unwrap_or_default();
+    let in_force = world.pins(&row.group).ok().flatten().map(pins::read).unwrap_or_default();
     let in_force = with_cleared_spec_pins(world, &row.group, in_force, doc, &text.named);
     let found = effective(&row.group, doc, &in_force, service, world, facts);
     let mut lines = Vec::new();

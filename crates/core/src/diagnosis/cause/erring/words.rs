@@ -1,12 +1,10 @@
 //! The words for a service that logs errors.
 
-use super::servers::{ServerSign, SuspectServer, deployed_before};
-use super::{Blame, Erring, is_blamed};
+use super::{Blame, Erring};
 use crate::diagnosis::NextStep;
-use crate::diagnosis::next_step::{advice, step};
-use crate::history::Past;
+use crate::diagnosis::cause::complaint::Complaint;
+use crate::diagnosis::next_step::{advice, mend_root, step};
 use crate::swarm::postmortem::Topic;
-use crate::swarm::{HealthState, Service};
 use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::name_list::counted;
@@ -31,7 +29,7 @@ impl Erring<'_> {
     /// Adds to a text where the errors come from, if that is known.
     pub(crate) fn with_origin(&self, text: &str) -> String {
         clean(&match (&self.server, self.blame) {
-            (Some(server), _) => format!("{text}, likely because of {}", server.service.name),
+            (Some(server), _) => format!("{text}, likely because of {}", server.name),
             _ if let Some(job) = self.job => format!("{text}, since the job {} ran", job.name),
             (_, Blame::Release) => format!("{text}, since its deploy"),
             (_, Blame::EarlierRelease) => format!("{text}, since an earlier deploy"),
@@ -49,7 +47,7 @@ impl Erring<'_> {
         let mut parts = Vec::from_iter(
             now.map(|now| format!("{} of {} requests to the affected paths fail{example}.", now.failed, now.all)),
         );
-        if let Some(past) = self.error.past.filter(|_| self.deploy.is_some()) {
+        if let Some(past) = self.error.past.filter(|_| self.deploy.is_some() && self.server.is_none()) {
             parts.push(match past.before {
                 PreviousLog::Gone => "No log from before the deploy is left.".to_owned(),
                 PreviousLog::Unreadable => "The log from before the deploy could not be read.".to_owned(),
@@ -69,15 +67,9 @@ impl Erring<'_> {
 
     /// Says who is blamed, and why.
     pub fn cause(&self) -> Option<String> {
-        if let Some(SuspectServer { service, sign }) = &self.server {
-            let what = match sign {
-                ServerSign::Down => "does not run".to_owned(),
-                ServerSign::Changed(deploy) => format!("changed{} when the errors began", deploy.describe(" its")),
-                ServerSign::Restarted => "restarted when the errors began".to_owned(),
-                ServerSign::FailsForOthers(other) => format!("fails for {} too", other.name),
-                ServerSign::LogsErrors => "has logged errors since the same time".to_owned(),
-            };
-            return Some(clean(&format!("likely: {} {what}.", service.name)));
+        if let Some(server) = &self.server {
+            let when = if server.event.is_change() { " when the errors began" } else { "" };
+            return Some(clean(&format!("likely: {}{when}.", server.describe())));
         }
 
         if let Some(job) = self.job {
@@ -89,10 +81,9 @@ impl Erring<'_> {
         }
 
         if matches!(self.blame, Blame::Later | Blame::Unknown)
-            && let Some((other, deploy)) = deployed_before(self.world, self.service, self.error)
+            && let Some(possible) = Complaint::of_error(self.world, self.service, self.error).possible_cause()
         {
-            let changed = format!("{}, which changed{}", other.name, deploy.describe(" its"));
-            return Some(clean(&format!("not known. Possibly {changed} just before the errors began.")));
+            return Some(clean(&format!("not known. {possible}")));
         }
 
         let deploy = self.origin.as_ref().filter(|_| self.blame == Blame::EarlierRelease).or(self.deploy.as_ref())?;
@@ -123,25 +114,14 @@ impl Erring<'_> {
     pub(crate) fn next(&self) -> NextStep {
         let name = self.service.name.clone();
         match &self.server {
-            Some(SuspectServer { service, sign }) => match sign {
-                ServerSign::Changed(_) => roll_back(service),
-                ServerSign::Down if self.world.state(&service.id) == HealthState::Stopped => step(
-                    format!("start {} again", service.name),
-                    Command::Scale(service.name.clone(), self.world.replicas_before_stop(service)),
-                ),
-                ServerSign::Down => {
-                    step(format!("see why {} does not run", service.name), Command::Why(service.name.clone()))
-                }
-                ServerSign::LogsErrors if is_blamed(self.world, service) => roll_back(service),
-                _ => step(format!("look at {}", service.name), Command::Why(service.name.clone())),
-            },
+            Some(server) if server.remedy.is_some() => mend_root(server.name, server.remedy.clone()),
+            Some(server) if server.service.is_none() => advice(format!("deploy {} again", server.name)),
+            Some(server) => step(format!("look at {}", server.name), Command::Why(server.name.to_owned())),
             _ if let Some(job) = self.job => {
                 step(format!("see what {} did", job.name), Command::Logs(job.name.clone()))
             }
-            None if self.blames_release() && Past::of(self.world, self.service).has_gone_back() => {
-                step("choose an earlier revision", Command::Revisions(name))
-            }
-            None if self.blames_release() => step("roll it back", Command::rollback(&name)),
+            None if let Some(rollback) = self.own_remedy() => step("roll it back", rollback),
+            None if self.blames_release() => step("choose an earlier revision", Command::Revisions(name)),
             _ if let [UnknownHost::Outside(host), ..] =
                 self.world.unknown_hosts(self.service, &self.error.words)[..] =>
             {
@@ -150,11 +130,11 @@ impl Erring<'_> {
             _ if self.error.words.topic == Topic::Disk && !self.world.is_sampling() => {
                 step("measure the disks", Command::MeasureNodes(name))
             }
+            // Its own log would only repeat the error.
+            _ if let [server] = self.world.named_in(self.service, &self.error.words)[..] => {
+                step(format!("read the log of {}", server.name), Command::Logs(server.name.clone()))
+            }
             _ => step("read the log", Command::Logs(name)),
         }
     }
-}
-
-fn roll_back(server: &Service) -> NextStep {
-    step(format!("roll {} back", server.name), Command::rollback(&server.name))
 }

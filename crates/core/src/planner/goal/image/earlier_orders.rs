@@ -6,7 +6,7 @@ use crate::swarm::{GroupKey, Service, StartFirst, UPDATE_POLICY};
 use crate::world::World;
 
 /// Returns the orders of the last earlier spec with an image. Without a copy of that, the oldest known ones since then stand for them.
-pub(crate) fn earlier_orders(world: &World, group: &GroupKey, service: &Service, image: &str) -> StartFirst {
+pub(super) fn earlier_orders(world: &World, group: &GroupKey, service: &Service, image: &str) -> StartFirst {
     let mut orders = service.previous_orders.unwrap_or_else(|| service.policy.orders());
     if service.has_new_revision() && service.previous.as_ref().is_some_and(|previous| same(&previous.image, image)) {
         return orders;

@@ -1,0 +1,77 @@
+//! What happened to a service that a failing one uses.
+
+use crate::history::Deploy;
+use crate::swarm::Service;
+use crate::text::command::Command;
+use crate::time::Time;
+
+pub(super) struct UsedService<'a> {
+    pub name: &'a str,
+    /// `None` if it does not exist.
+    pub service: Option<&'a Service>,
+    pub event: Event<'a>,
+    pub at: Option<Time>,
+    /// The services between the victim and it.
+    pub through: Vec<&'a str>,
+    /// Set if another of its clients fails too.
+    pub fails_others: bool,
+    /// Set if the event is a change that ended its own failures.
+    pub is_repair: bool,
+    pub remedy: Option<Command>,
+}
+
+impl<'a> UsedService<'a> {
+    pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
+        Self {
+            name,
+            service: None,
+            event,
+            at,
+            through: Vec::new(),
+            fails_others: false,
+            is_repair: false,
+            remedy: None,
+        }
+    }
+
+    pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {
+        Self { service: Some(service), ..Self::new(&service.name, event, at) }
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let name = self.name;
+        match &self.event {
+            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
+            Event::Restarted => format!("{name} restarted"),
+            Event::Returned => format!("{name}, which has since restarted"),
+            Event::Fails => format!("{name} is down"),
+            Event::ScaledToZero => format!("{name} was scaled to 0"),
+            Event::Removed => format!("{name} was removed"),
+            Event::Absent => format!("no service answers to {name} in its networks"),
+            Event::FailsFor(other) => format!("{name} fails for {} too", other.name),
+            Event::LogsErrors => format!("{name} has logged errors since the same time"),
+        }
+    }
+}
+
+pub(super) enum Event<'a> {
+    Changed(Box<Deploy<'a>>),
+    Restarted,
+    /// It started anew during the trouble, which that may have ended.
+    Returned,
+    Fails,
+    ScaledToZero,
+    Removed,
+    /// No service answers to the name.
+    Absent,
+    /// It runs, and the errors of this other client name it too.
+    FailsFor(&'a Service),
+    /// It logs errors of its own, which a proxy passes on.
+    LogsErrors,
+}
+
+impl Event<'_> {
+    pub(super) fn is_change(&self) -> bool {
+        matches!(self, Self::Changed(_) | Self::Restarted)
+    }
+}

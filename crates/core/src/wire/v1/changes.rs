@@ -1,0 +1,203 @@
+//! The output of the verbs that change something.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::change::Progress;
+use crate::diagnosis::Diagnosis;
+use crate::plan::Plan;
+use crate::swarm::{ChangeId, Comparison};
+use crate::text::{Hint, Problem};
+use crate::time::Time;
+use crate::timeline::activity::{LogCheck, NewError};
+use crate::wire::without_spec_hashes;
+
+/// How a change has ended.
+#[derive(Clone, Debug, Serialize)]
+pub struct ChangeOutput<'a> {
+    pub plan: Value,
+    pub outcome: &'static str,
+    /// The state of each step.
+    pub units: Vec<&'static str>,
+    pub checked: Vec<StepCheck<'a>>,
+    pub failures: Vec<StepFailure<'a>>,
+    pub notes: Vec<StepNote<'a>>,
+    /// The phases of each step's last direction.
+    pub steps: Vec<StepTime<'a>>,
+    /// How the canary of a held change compares.
+    pub comparison: Option<&'a Comparison>,
+    pub repairs: Vec<RepairEntry<'a>>,
+    #[serde(flatten)]
+    pub deploy: Option<DeployOutput<'a>>,
+}
+
+/// What only a deploy adds.
+#[derive(Clone, Debug, Serialize)]
+pub struct DeployOutput<'a> {
+    pub created: &'a [String],
+    /// What runs now; null if the swarm cannot be read.
+    pub now: Option<&'a str>,
+    pub new_errors: Vec<NewErrorEntry>,
+}
+
+/// What was checked before a step was done.
+#[derive(Clone, Debug, Serialize)]
+pub struct StepCheck<'a> {
+    pub service: &'a str,
+    pub text: &'a str,
+}
+
+/// Why a step has failed.
+#[derive(Clone, Debug, Serialize)]
+pub struct StepFailure<'a> {
+    pub service: &'a str,
+    pub why: &'a str,
+    pub hint: &'a Hint,
+    pub diagnosis: Option<&'a Diagnosis>,
+    /// The end of the log of a new task.
+    pub output: Vec<&'a str>,
+}
+
+/// What else is to be said of a step.
+#[derive(Clone, Debug, Serialize)]
+pub struct StepNote<'a> {
+    pub service: &'a str,
+    pub note: &'a str,
+}
+
+/// A phase of a step.
+#[derive(Clone, Debug, Serialize)]
+pub struct StepTime<'a> {
+    pub service: &'a str,
+    pub step: &'static str,
+    pub at: Time,
+    pub seconds: Option<f64>,
+}
+
+/// What became of the errors that a change was to end.
+#[derive(Clone, Debug, Serialize)]
+pub struct RepairEntry<'a> {
+    pub service: &'a str,
+    pub result: &'static str,
+    pub text: &'a str,
+}
+
+/// An error that the new tasks log; its fields are those of [`NewError`].
+#[derive(Clone, Debug, Serialize)]
+pub struct NewErrorEntry {
+    pub service: String,
+    pub text: String,
+    pub count: usize,
+    pub compared: bool,
+    pub blamed: bool,
+    pub requests: Option<usize>,
+    pub job: Option<String>,
+}
+
+/// A plan that was not applied.
+#[derive(Clone, Debug, Serialize)]
+pub struct UnstartedOutput {
+    pub plan: Value,
+    /// `nothing-to-do` or `not-started`.
+    pub outcome: &'static str,
+}
+
+/// The output of `pinnace resume` for a change that has ended.
+#[derive(Clone, Debug, Serialize)]
+pub struct EndedChangeOutput<'a> {
+    pub change: &'a ChangeId,
+    pub outcome: &'static str,
+    pub state: &'static str,
+}
+
+/// The output of `pinnace resume` without a choice.
+#[derive(Clone, Debug, Serialize)]
+pub struct ResumeOffer<'a> {
+    pub change: &'a ChangeId,
+    pub outcome: &'static str,
+    pub plan: Value,
+    pub choices: Vec<Choice>,
+}
+
+/// The same for an update that Docker has paused.
+#[derive(Clone, Debug, Serialize)]
+pub struct UpdateOffer<'a> {
+    pub service: &'a str,
+    pub outcome: &'static str,
+    pub choices: Vec<Choice>,
+}
+
+/// An option of `pinnace resume`, and what it would do.
+#[derive(Clone, Debug, Serialize)]
+pub struct Choice {
+    pub option: String,
+    pub effect: String,
+}
+
+impl<'a> ChangeOutput<'a> {
+    /// `diagnoses` are by the names of the services that failed.
+    pub fn new(
+        plan: &'a Plan,
+        progress: &'a Progress,
+        outcome: &'static str,
+        diagnoses: &'a [(String, Diagnosis)],
+    ) -> Self {
+        let repairs = progress.log_checks.iter().filter_map(|(service, check)| {
+            let repair = check.repair.as_ref()?;
+            Some(RepairEntry { service, result: repair.end.into(), text: &repair.text })
+        });
+        let mut all = Self {
+            plan: without_spec_hashes(plan),
+            outcome,
+            units: progress.letters().iter().map(|state| state.label()).collect(),
+            checked: Vec::new(),
+            failures: Vec::new(),
+            notes: Vec::new(),
+            steps: Vec::new(),
+            comparison: None,
+            repairs: repairs.collect(),
+            deploy: None,
+        };
+        for (planned, step) in plan.steps.iter().zip(&progress.steps) {
+            let service = planned.name.as_str();
+            all.checked.extend(step.checked.iter().map(|text| StepCheck { service, text }));
+            if let Some(Problem { why, hint }) = &step.failure {
+                let output = step.output.iter().map(|line| line.text.as_str()).collect();
+                let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
+                all.failures.push(StepFailure { service, why, hint, diagnosis, output });
+            }
+            let notes = step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref());
+            all.notes.extend(notes.map(|note| StepNote { service, note }));
+            for (phase, at, took) in step.steps() {
+                all.steps.push(StepTime {
+                    service,
+                    step: phase.as_str(),
+                    at,
+                    seconds: took.map(|took| took.as_secs_f64()),
+                });
+            }
+        }
+        all
+    }
+}
+
+impl NewErrorEntry {
+    /// `checks` are by the names of their services.
+    pub fn all(checks: &BTreeMap<String, LogCheck>) -> Vec<Self> {
+        let errors = checks.iter().filter_map(|(service, check)| {
+            let NewError { text, count, is_compared, is_blamed, requests, job } = check.new_error.clone()?;
+            Some(Self {
+                service: service.clone(),
+                text,
+                count,
+                compared: is_compared,
+                blamed: is_blamed,
+                requests,
+                job,
+            })
+        });
+        errors.collect()
+    }
+}

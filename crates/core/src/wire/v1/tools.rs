@@ -1,0 +1,73 @@
+//! The output of `pinnace check` and `pinnace config`.
+
+use serde::Serialize;
+
+use crate::finding::{Code, Finding};
+use crate::text::source_text::ConfigWarning;
+
+/// The findings about a file.
+#[derive(Clone, Debug, Serialize)]
+pub struct CheckOutput<'a, Group, Trust> {
+    pub group: Group,
+    pub findings: &'a [Finding],
+    /// Which images each trust rule covers.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    pub trust: &'a [Trust],
+}
+
+/// The explanation of a finding.
+#[derive(Clone, Debug, Serialize)]
+pub struct CodeEntry {
+    pub code: &'static str,
+    pub weight: &'static str,
+    pub meaning: &'static str,
+    pub example: &'static str,
+    pub remedy: &'static str,
+    pub source: &'static str,
+}
+
+/// The file that `pinnace config init` has written.
+#[derive(Clone, Debug, Serialize)]
+pub struct ConfigInitOutput {
+    pub configuration: String,
+}
+
+/// The output of `pinnace config check --json`.
+#[derive(Clone, Debug, Serialize)]
+pub struct ConfigCheckOutput<'a> {
+    /// Null if there is no such file.
+    pub configuration: Option<String>,
+    pub mistakes: Vec<ConfigMistake<'a>>,
+    pub read_only: bool,
+}
+
+/// A mistake at a place in a file, or a setting that cannot be used.
+#[derive(Clone, Debug, Serialize)]
+#[serde(untagged)]
+pub enum ConfigMistake<'a> {
+    InFile(&'a ConfigWarning),
+    Unusable { message: &'a str, hint: &'a str },
+}
+
+/// Where pinnace keeps its files.
+#[derive(Clone, Debug, Serialize)]
+pub struct ConfigPathsOutput {
+    pub configuration: String,
+    pub keymaps: String,
+    pub themes: String,
+    pub contracts: String,
+    pub state: Option<String>,
+}
+
+impl From<&Code> for CodeEntry {
+    fn from(code: &Code) -> Self {
+        Self {
+            code: code.name(),
+            weight: code.weight(),
+            meaning: code.meaning(),
+            example: code.example(),
+            remedy: code.remedy(),
+            source: code.source(),
+        }
+    }
+}
