@@ -28,7 +28,7 @@ pub(super) struct Complaint<'t, 'a> {
 }
 
 impl<'t, 'a> Complaint<'t, 'a> {
-    pub fn of_crashes(trouble: &'t Trouble<'a>) -> Self {
+    pub(super) fn of_crashes(trouble: &'t Trouble<'a>) -> Self {
         Self {
             world: trouble.world,
             service: trouble.service,
@@ -40,7 +40,7 @@ impl<'t, 'a> Complaint<'t, 'a> {
         }
     }
 
-    pub fn of_error(world: &'a World, service: &'a Service, error: &'a LoggedError) -> Self {
+    pub(super) fn of_error(world: &'a World, service: &'a Service, error: &'a LoggedError) -> Self {
         Self {
             world,
             service,
@@ -53,16 +53,16 @@ impl<'t, 'a> Complaint<'t, 'a> {
         }
     }
 
-    pub fn topic(&self) -> Topic {
+    pub(super) fn topic(&self) -> Topic {
         self.words.map_or(Topic::NoError, |words| words.topic)
     }
 
-    pub fn named_services(&self) -> Vec<&'a Service> {
+    pub(super) fn named_services(&self) -> Vec<&'a Service> {
         self.words.map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
     }
 
     /// Returns whether its error names a host that nothing answers to: this name, with or without the prefix of a stack.
-    pub fn misses(&self, name: &str) -> bool {
+    pub(super) fn misses(&self, name: &str) -> bool {
         let forms = [name, name.split_once('_').map_or(name, |(_, alias)| alias)].map(HostName::of);
         let mut hosts = self.words.into_iter().flat_map(|words| &words.addresses);
         hosts.any(|(host, _)| forms.contains(host) && self.world.answering(self.service, *host).next().is_none())
@@ -70,7 +70,7 @@ impl<'t, 'a> Complaint<'t, 'a> {
 
     /// Names the last deploy in its group, if that came after its own and just before its trouble. Time alone makes that no more
     /// than possible.
-    pub fn possible_cause(&self) -> Option<String> {
+    pub(super) fn possible_cause(&self) -> Option<String> {
         if self.began.is_forgotten {
             return None;
         }

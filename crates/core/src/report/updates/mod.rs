@@ -230,7 +230,7 @@ impl Survey {
 
 impl Outdated {
     /// Says why newer versions are not known. That holds for a moving name too, which otherwise counts as checked.
-    pub fn why_no_versions(&self) -> Option<&str> {
+    pub(crate) fn why_no_versions(&self) -> Option<&str> {
         let has_word = ImageRef::parse(&self.image).is_ok_and(|image| image.tag.as_deref().is_some_and(is_word));
         self.unknown.as_deref().or(has_word.then_some("the tag names no version"))
     }

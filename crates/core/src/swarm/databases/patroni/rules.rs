@@ -123,7 +123,7 @@ impl Member {
     }
 
     /// Returns where the log of its server is.
-    pub fn where_to_look(&self) -> Hint {
+    fn where_to_look(&self) -> Hint {
         match &self.service_name {
             Some(name) => Hint::server_logs(name),
             None => format!("look at the log of {}, which runs outside this swarm", self.title).into(),
