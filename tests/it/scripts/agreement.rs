@@ -86,7 +86,7 @@ async fn compare_console(operator: &Operator, service: &str, answer: &Answer, ca
     desk.press("enter");
     desk.idle(2).await;
     let list = desk.text();
-    let offered = list.lines().last()?.split_once("roll back to ").and_then(|(_, rest)| rest.split(' ').next());
+    let offered = list.lines().last()?.split_once("roll back to ").and_then(|(_, rest)| rest.split([' ', '@']).next());
     let offered = offered.map(|tag| tag.rsplit(':').next().unwrap_or(tag).trim_end_matches('?'));
     let has_target = offered.is_none_or(|tag| answer.target.as_deref() == Some(tag) || tag == "the");
     desk.press("enter");
