@@ -107,16 +107,10 @@ impl Cluster {
 
     /// Reads what the reports of these services need, but for their usage. The logs of crashed tasks come first, since Docker soon
     /// removes those.
-    pub async fn learn_reports(
-        &self,
-        services: &[ServiceId],
-        attention: Attention,
-        world: &mut World,
-        facts: &mut Facts,
-    ) {
-        self.learn_causes(services, attention, world, facts).await;
+    pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
+        self.learn_causes(services, Attention::Wrong, world, facts).await;
         self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
-        self.learn_causes(services, attention, world, facts).await;
+        self.learn_causes(services, Attention::Wrong, world, facts).await;
     }
 
     /// Reads why these services fail, as far as it is known that they do. What cannot be read stays unknown.

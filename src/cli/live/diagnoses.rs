@@ -18,7 +18,7 @@ pub const INDENT: usize = 2;
 /// Reads what the reports of these services need.
 pub async fn read(session: &Session, world: &mut World, ids: &[ServiceId]) -> Facts {
     let mut facts = Facts::default();
-    session.cluster.learn_reports(ids, Attention::Wrong, world, &mut facts).await;
+    session.cluster.learn_reports(ids, world, &mut facts).await;
     facts
 }
 

@@ -15,6 +15,7 @@ mod wait;
 pub use advance::{ChangeAdvance, WHOLE};
 pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 pub use failure_hints::{READ_THE_LOGS, for_failure};
+pub(crate) use next::failed_members;
 pub use next::{Decision, next, next_to_provide, taken_with};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice, default_policy};
 pub use progress::{Progress, StepProgress};

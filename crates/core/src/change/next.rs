@@ -83,6 +83,16 @@ fn is_member(plan: &Plan, at: usize) -> bool {
     plan.steps.get(at).is_some_and(|step| step.is_member() || step.via().is_some())
 }
 
+/// Returns the steps that have failed in a member of a database which worked before.
+pub(crate) fn failed_members(plan: &Plan, progress: &Progress) -> Vec<usize> {
+    let has_failed = |at: usize| {
+        let is_over = matches!(progress.state(at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
+        is_over && !progress.steps[at].is_refused
+    };
+    let worked = plan.active().filter(|(_, step)| !plan.is_rollback() && !step.expects.was_failing);
+    worked.map(|(at, _)| at).filter(|at| is_member(plan, *at) && has_failed(*at)).collect()
+}
+
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
 /// continue. A failure is open until the operator continues past it.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {

@@ -249,15 +249,6 @@ impl Progress {
             && !self.is_past_return(plan, at)
     }
 
-    /// Returns the steps that have failed in a member of a database which worked before.
-    pub fn failed_members(&self, plan: &Plan) -> Vec<usize> {
-        let has_failed =
-            |at| matches!(self.state(at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
-        let members = plan.active().filter(|(_, step)| step.is_member() || step.via().is_some());
-        let failed = members.filter(|(at, step)| !plan.is_rollback() && !step.expects.was_failing && has_failed(*at));
-        failed.map(|(at, _)| at).filter(|at| !self.steps[*at].is_refused).collect()
-    }
-
     /// Returns the steps whose newer server has run on data that the image before may not read.
     pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
         let done = plan.image_updates().filter(|placed| {

@@ -435,6 +435,19 @@ impl Progress {
         progress
     }
 }
+
+impl ChangeTicket {
+    /// Returns the failed members of a database about which nobody was asked. An order to continue does not pass those: the
+    /// interruption must not take their image to another member.
+    pub fn unanswered_failures(&self, plan: &crate::plan::Plan) -> Vec<usize> {
+        let back = crate::change::OperatorCommand::RollBack.label();
+        if self.labels.question().is_some() || self.labels.orders().iter().any(|entry| entry.order == back) {
+            return Vec::new();
+        }
+        crate::change::failed_members(plan, &Progress::of_ticket(self, plan.steps.len()))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -73,6 +73,11 @@ fn to_roll_back(CommandContext { plan, progress, edited, contradicted, .. }: Com
     once(carrying.map(|(_, step)| step).filter(|step| step.inverse() != Inverse::Stays).collect())
 }
 
+fn unanswered_failure(CommandContext { plan, progress, history, .. }: CommandContext<'_>) -> Option<&Step> {
+    let ticket = &history.unfinished().filter(|entry| entry.ticket.seq == progress.seq)?.ticket;
+    plan.steps.get(*ticket.unanswered_failures(plan).first()?)
+}
+
 /// Describes what an order would do.
 pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
@@ -85,6 +90,12 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
                 "watch the updated services"
             };
             format!("{first}; to apply the rest, run the same deploy again")
+        }
+        OperatorCommand::Continue if let Some(failed) = unanswered_failure(offered) => {
+            format!(
+                "update no further member, because {} has failed, and finish any rollback that is due",
+                failed.short_name()
+            )
         }
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);

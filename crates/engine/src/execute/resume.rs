@@ -37,15 +37,13 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// Returns the failed members of a database about which nobody was asked. An order to continue does not pass those: the
-    /// interruption must not take their image to another member.
+    /// Returns the failures that its order does not pass.
     pub(super) fn unanswered_failures(&self) -> Vec<usize> {
-        let labels = &self.ticket.labels;
-        let was_ordered_back = labels.orders().iter().any(|entry| entry.order == OperatorCommand::RollBack.label());
-        if self.order != OperatorCommand::Continue || labels.question().is_some() || was_ordered_back {
-            return Vec::new();
+        if self.order == OperatorCommand::Continue {
+            self.ticket.unanswered_failures(&self.record.plan)
+        } else {
+            Vec::new()
         }
-        Progress::of_ticket(&self.ticket, self.record.plan.steps.len()).failed_members(&self.record.plan)
     }
 }
 

@@ -121,6 +121,7 @@ async fn to_continue_an_interrupted_update_passes_no_failed_member() {
         let first = operator_behind("v0.10.0", "", kill);
         assert_eq!(first.run(&command).await.code, None);
         let second = with_manifest(first.wire.swarm.at("node-2"));
+        says(&resume(&second, "shop", &[]).await, "update no further member");
         let said = resume(&second, "shop", &["--continue", "--ack"]).await.exit(1);
         assert_eq!(runs(&second), [OLD; 3].map(String::from), "{said:?}");
         says(&said, "failed before the interruption");
