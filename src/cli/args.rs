@@ -1,12 +1,14 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
 
 mod deploy;
+mod refresh;
 mod releases;
 mod top;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use clap::builder::{EnumValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 pub use deploy::{DeployArgs, OnErrors, ProposalArgs, SetArgs, WaitArgs};
 use pinnace_core::finding::Code;
@@ -17,6 +19,7 @@ use pinnace_core::swarm::logs::parse_seconds;
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted_path;
+pub use refresh::{RefreshArgs, UpdateLevel};
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 pub use top::TopArgs;
 
@@ -161,17 +164,6 @@ impl PinArgs {
         let PinEditArgs { pin, unpin, pins } = &self.edit;
         !pin.is_empty() || !unpin.is_empty() || pins.is_some() || self.drift.is_some() || self.update.is_some()
     }
-}
-
-/// The largest update that is taken.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum UpdateLevel {
-    /// What the same tag names now
-    Digest,
-    /// Also fixes and rebuilds
-    Patch,
-    /// Also newer minor versions
-    Minor,
 }
 
 /// The arguments of `outdated` and `keep`.
@@ -333,6 +325,15 @@ pub enum OnFailureArg {
     /// Update the other services
     #[value(alias = "go-on")]
     Continue,
+    /// With `--update`: roll back the failed update alone, and go on, as `pinnace refresh` does
+    Alone,
+}
+
+/// Reads the reactions that any plan can have.
+fn usual_reaction() -> impl TypedValueParser<Value = OnFailureArg> {
+    let usual = OnFailureArg::value_variants().iter().filter(|reaction| **reaction != OnFailureArg::Alone);
+    PossibleValuesParser::new(usual.filter_map(ValueEnum::to_possible_value))
+        .try_map(|text| OnFailureArg::from_str(&text, false))
 }
 
 /// The acknowledgements that are given in advance.
@@ -363,7 +364,7 @@ pub struct SharedApplyArgs {
     #[arg(long)]
     pub step: bool,
     /// What to do if a service fails; a rollback always continues with its other services
-    #[arg(long, value_enum, value_name = "WHAT")]
+    #[arg(long, value_name = "WHAT", value_parser = usual_reaction())]
     pub on_failure: Option<OnFailureArg>,
     /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
@@ -470,10 +471,10 @@ pub enum Verb {
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]
         explain: Option<String>,
-        /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check
+        /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check; a later file overrides the earlier ones
         #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", help_heading = "Pins")]
         #[arg(conflicts_with_all = ["explain", "pin", "unpin", "pins"])]
-        stack_file: Option<PathBuf>,
+        stack_file: Vec<PathBuf>,
         /// File with variables for the stack file, as for `deploy`
         #[arg(long, value_name = "FILE", requires = "stack_file", help_heading = "Pins")]
         env_file: Vec<PathBuf>,
@@ -504,6 +505,7 @@ pub enum Verb {
     },
     /// Change the images of services, or apply a saved plan
     #[command(after_help = help::APPLY)]
+    #[command(mut_arg("on_failure", |arg| arg.value_parser(EnumValueParser::<OnFailureArg>::new())))]
     Apply {
         /// Group or service whose pins are edited, or the file of a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
@@ -521,6 +523,9 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
+    /// Update all services to their newest fixes; one that fails goes back, and the rest go on
+    #[command(after_help = help::REFRESH)]
+    Refresh(RefreshArgs),
     /// Deploy a stack file: show the difference, wait, and roll back if it fails
     #[command(after_help = help::DEPLOY)]
     Deploy(DeployArgs),

@@ -7,7 +7,7 @@ use clap::Command;
 const PURPOSES: [(&str, &[&str]); 7] = [
     ("Find what is wrong", &["console", "status", "why", "logs", "top"]),
     ("Fix it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
-    ("Deploy and update", &["deploy", "wait", "check", "plan", "apply", "pins"]),
+    ("Deploy and update", &["deploy", "refresh", "wait", "check", "plan", "apply", "pins"]),
     ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
     ("Manage images", &["outdated", "where", "inspect", "keep"]),
     ("Set it up", &["config", "keys", "completions", "man", "journal"]),
@@ -122,6 +122,13 @@ Examples:
   pinnace outdated
   pinnace outdated shop --details    with build times and base images
   pinnace outdated --all --json      in all clusters";
+pub(super) const REFRESH: &str = "\
+Examples:
+  pinnace refresh --dry-run             show what the whole swarm would get
+  pinnace refresh                       exit code 1 if an update went back
+  pinnace refresh shop --level minor    one stack, with its minor versions
+
+The labels pinnace.update=hold|digest|patch|minor and pinnace.min-age=3d limit the updates of a service.";
 pub(super) const KEEP: &str = "\
 Examples:
   pinnace keep            one image on each line; exit code 1 if the list may be incomplete

@@ -27,8 +27,8 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use args::{Args, ConfigVerb, JournalVerb, Verb};
-use change::{apply, check, node, plan, resume, scale};
+use args::{Args, ConfigVerb, JournalVerb, OnFailureArg, Verb};
+use change::{apply, check, node, plan, refresh, resume, scale};
 use connect::config_files::settings;
 use connect::console_clusters;
 use connect::session::{CliContext, offset};
@@ -39,6 +39,8 @@ use past::{events, history, journal, record};
 use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, RollbackOptions};
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::world::World;
+use pinnace_engine::clock::Clock;
+use pinnace_engine::process::Process;
 use tools::{completion, config, demo, replay, sim};
 
 use crate::console::ConsoleSetup;
@@ -115,7 +117,8 @@ pub fn check_arguments(args: &[&str]) -> Result<(), String> {
 /// Runs a verb and prints its failure.
 async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>) -> Exit {
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
-    let invocation = Invocation { foreign_flags: args.foreign_flags, ..args.common.invocation(None) };
+    let sudo = Process::real(Clock::Machine).sudo().filter(|_| given.is_empty());
+    let invocation = Invocation { foreign_flags: args.foreign_flags, sudo, ..args.common.invocation(None) };
     let cli =
         CliContext { common: args.common, out: Printer { out, invocation: invocation.into() }, given, choice: None };
     let chosen = args.verb.unwrap_or(Verb::Console(args.console));
@@ -159,8 +162,8 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
             Box::pin(change::stack_file::write(cli, &group, &file, json)).await
         }
-        Verb::Check { group: Some(group), stack_file: Some(file), env_file, allow, json, .. } => {
-            Box::pin(change::stack_file::check(cli, &group, &file, &env_file, &allow, json)).await
+        Verb::Check { group: Some(group), stack_file, env_file, allow, json, .. } if !stack_file.is_empty() => {
+            Box::pin(change::stack_file::check(cli, &group, &stack_file, &env_file, &allow, json)).await
         }
         Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
         Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,
@@ -171,9 +174,20 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Plan { group, pin_args, plan: options, out, json } => {
             Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref(), json)).await
         }
+        Verb::Apply { group, pin_args, plan: ways, apply: how, dry_run, json }
+            if how.on_failure == Some(OnFailureArg::Alone) =>
+        {
+            let level = pin_args
+                .update
+                .ok_or_else(|| usage("`--on-failure alone` is for updates", "add `--update LEVEL`"))?
+                .into();
+            let asked = refresh::Asked { targets: vec![group], skip: pin_args.skip, level, ways, how, dry_run, json };
+            Box::pin(refresh::run(cli, &asked)).await
+        }
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
+        Verb::Refresh(args) => Box::pin(refresh::run(cli, &args.into())).await,
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
         Verb::Rollback { target, release: Some(number), prune, choice, args, .. } => {
             Box::pin(change::deploy::restore(cli, &target, number, prune, &choice, &args)).await

@@ -18,7 +18,7 @@ use crate::out::{Document, Medium, Stream, Tone, Transcript};
 pub fn reads_each(verb: &Verb) -> bool {
     match verb {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
-        Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_none(),
+        Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_empty(),
         Verb::Releases(args) => args.verb.is_none(),
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
         Verb::Status { .. }
@@ -160,8 +160,8 @@ pub async fn run_on_one(
     one: &Verb,
 ) -> Option<Result<Exit, Failure>> {
     let is_unnamed = choice.is_unnamed;
-    let foreign_flags = cli.out.invocation.foreign_flags.clone();
-    let invocation = Invocation { foreign_flags, ..cli.common.invocation(Some(&choice.name)) };
+    let Invocation { foreign_flags, sudo, .. } = Invocation::clone(&cli.out.invocation);
+    let invocation = Invocation { foreign_flags, sudo, ..cli.common.invocation(Some(&choice.name)) };
     let own = CliContext { choice: Some(choice), out: Printer { out, invocation: invocation.into() }, ..cli.clone() };
     let done = verb(&own, one.clone()).await;
     let done = done.map_err(|failure| Failure { hint: own.out.invocation.sentence(&failure.hint), ..failure });

@@ -89,6 +89,7 @@ fn listed(one: &ConsoleCluster) -> ClusterState {
     let shown = ClusterState {
         guard: one.guard,
         has_local_journal: one.cluster.journal.is_local(),
+        sudo: one.cluster.docker.process().sudo(),
         ..ClusterState::new(&one.name, &one.cluster.docker.address())
     };
     if one.is_open { shown } else { shown.closed() }

@@ -141,6 +141,8 @@ impl Printer {
 
     /// Completes the hints and commands in indented JSON. Line by line, keys keep their order.
     fn completed(&self, json: &str) -> String {
+        // A program that reads it has its rights already.
+        let invocation = Invocation { sudo: None, ..Invocation::clone(&self.invocation) };
         let mut lines = Vec::new();
 
         for line in json.lines() {
@@ -148,8 +150,8 @@ impl Printer {
             let value = value.trim_end_matches(',');
             let text = || serde_json::from_str::<String>(value).ok();
             let completed = match key.trim_start() {
-                "\"hint\"" => text().map(|hint| self.invocation.sentence(&hint)),
-                "\"command\"" => text().map(|command| self.invocation.complete(&command)),
+                "\"hint\"" => text().map(|hint| invocation.sentence(&hint)),
+                "\"command\"" => text().map(|command| invocation.complete(&command)),
                 _ => None,
             };
             lines.push(match completed {

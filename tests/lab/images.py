@@ -18,6 +18,7 @@ Behaviours (of /behave, which is the image's Cmd and also its /usr/local/bin/pat
     healthy-after:SECS      sleeps; its health check passes SECS after the start
     stubborn[:SECS]         sleeps; goes on after SIGTERM, for SECS or for ever
     chatty[:SECS]           logs a line every SECS (1)
+    erring                  logs the same error every second
     http:STATUS             answers with this status at port 8080, path /cgi-bin/up
     oom                     takes memory until it is killed: only with a memory limit
 The image also has a stand-in `curl` that ignores its arguments and tells whether the container is healthy by the rules above.
@@ -154,6 +155,8 @@ def behaviour_scripts(behaviour):
     if kind == "chatty":
         every = float(args[0]) if args else 1
         return exits + f"n=0\nwhile :; do n=$((n + 1)); echo \"line $n\"; sleep {every:g} & wait $!; done\n", "always"
+    if kind == "erring":
+        return exits + "while :; do echo \"ERROR KeyError: 'tax'\" >&2; sleep 1 & wait $!; done\n", "always"
     if kind == "http":
         page = f"printf '#!/bin/sh\\necho Status: {int(args[0])} Said; echo\\n' >/tmp/cgi-bin/up\n"
         return exits + "mkdir -p /tmp/cgi-bin\n" + page + "chmod +x /tmp/cgi-bin/up\nhttpd -p 8080 -h /tmp\n" + nap, "always"

@@ -56,9 +56,12 @@ impl Freshness {
     pub fn of(shown: &Plan, again: &PlanDraft, world: &World) -> Self {
         let is_new = |step: &&ImageStep| !shown.unchecked().any(|known| known.service == step.service);
         let unverified = || again.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean);
+        let has_other_image = shown.image_updates().any(|placed| {
+            world.services.get(&placed.image.service).is_some_and(|service| service.image() != placed.image.from.image)
+        });
         match moved(shown, &again.plan, world) {
             None => unverified().map_or(Self::UpToDate, Self::Stale),
-            Some(moved) if again.wants.is_empty() => Self::Stale(moved),
+            Some(moved) if again.wants.is_empty() || has_other_image => Self::Stale(moved),
             Some(_) => Self::Checking,
         }
     }

@@ -15,7 +15,9 @@ pub mod pinning;
 pub mod pins;
 pub mod plan;
 pub mod planner;
+pub mod queue;
 pub mod reference;
+pub mod refresh;
 pub mod report;
 pub mod rollout;
 #[cfg(any(test, feature = "test-support"))]

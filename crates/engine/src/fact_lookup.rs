@@ -75,17 +75,35 @@ impl Cluster {
         world: &mut World,
         facts: &mut Facts,
     ) -> Result<PlanDraft, DockerError> {
-        let mut draft = plan(goal, options, world, facts, self.docker.clock().now());
+        Ok(self.drafts(std::slice::from_ref(goal), options, world, facts).await?.remove(0))
+    }
+
+    /// Makes a draft for each goal like [`Self::draft`], and asks for all of them together.
+    pub async fn drafts(
+        &self,
+        goals: &[Goal],
+        options: &PlanOptions,
+        world: &mut World,
+        facts: &mut Facts,
+    ) -> Result<Vec<PlanDraft>, DockerError> {
+        let now = || self.docker.clock().now();
+        let mut drafts: Vec<PlanDraft> = goals.iter().map(|goal| plan(goal, options, world, facts, now())).collect();
         let (mut rounds, mut records) = (0, BTreeSet::new());
-        while rounds < ROUNDS && !draft.wants.is_empty() {
+        while rounds < ROUNDS {
+            let wants: BTreeSet<FactQuery> = drafts.iter().flat_map(|draft| &draft.wants).cloned().collect();
+            if wants.is_empty() {
+                break;
+            }
             // A plan goes back through the journal one record at a time, however long that is.
             let known = records.len();
-            records.extend(draft.wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
+            records.extend(wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
             rounds += usize::from(records.len() == known);
-            self.learn(&draft.wants, world, facts).await?;
-            draft = plan(goal, options, world, facts, self.docker.clock().now());
+            self.learn(&wants, world, facts).await?;
+            for (goal, draft) in goals.iter().zip(&mut drafts).filter(|(_, draft)| !draft.wants.is_empty()) {
+                *draft = plan(goal, options, world, facts, now());
+            }
         }
-        Ok(draft)
+        Ok(drafts)
     }
 
     /// Answers the queries that `wants` returns, round after round, until it returns none.
@@ -318,9 +336,9 @@ impl Cluster {
             FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
             FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
             FactQuery::Build(task) => {
-                let names =
+                let build =
                     Box::pin(self.docker.build_of(task)).await.map_err(|fault| LookupError::Other(fault.to_string()));
-                learned(FactUpdate::Build(task.clone(), self.learned(names, FactSource::Engine)))
+                learned(FactUpdate::Build(task.clone(), self.learned(build, FactSource::Engine)))
             }
             FactQuery::Local(text) => {
                 let image = self.docker.local_image(text).await.map_err(|fault| LookupError::Other(fault.to_string()));
@@ -451,13 +469,20 @@ impl Cluster {
             Ok(image) => image,
             Err(error) => return self.learned(Err(LookupError::Other(error.to_string())), FactSource::Registry),
         };
-        let patience = if image.digest.is_some() { DIGEST_LOOKUP_TIMEOUT } else { TAG_LOOKUP_TIMEOUT };
+        let is_by_digest = image.digest.is_some();
+        let patience = if is_by_digest { DIGEST_LOOKUP_TIMEOUT } else { TAG_LOOKUP_TIMEOUT };
         let cluster = self.clone();
         // The engine goes on looking a name up whoever waits for it, so the resolver has to see the end: it asks the engine
         // about one such name at a time.
         let resolving = tokio::spawn(async move { cluster.resolve(&image).await });
         let late = || LookupError::Unreachable(format!("it did not answer in full within {} s", patience.as_secs()));
-        match tokio::time::timeout(patience, resolving).await {
+        // No rollback waits for a credential helper.
+        let answer = if is_by_digest {
+            tokio::time::timeout(patience, resolving).await
+        } else {
+            self.credentials().timeout_beside_helpers(patience, resolving).await
+        };
+        match answer {
             Ok(Ok(fact)) => fact,
             Ok(Err(error)) => self.learned(Err(LookupError::Other(error.to_string())), FactSource::Registry),
             Err(_) => self.learned(Err(late()), FactSource::Registry),
@@ -467,12 +492,22 @@ impl Cluster {
     async fn resolve(&self, image: &ImageRef) -> Fact<ResolvedImage> {
         let distribution = |image: ImageRef| async move { self.by_engine(&image).await };
         let clock = self.docker.clock();
-        self.resolver.image(image, self.registry().await, distribution, || clock.now()).await
+        let registry = self.registry().await;
+        let mut fact = self.resolver.image(image, registry, distribution, || clock.now()).await;
+        if let Fact::Known { value, via: FactSource::Registry, at } = &mut fact {
+            let needed = self.docker.node_platforms();
+            value.lost = registry.lost_platforms(image, &value.digest, &needed).boxed().await;
+            let mut usable = value.platforms.iter().flatten().filter(|platform| needed.contains(platform));
+            if let Some(first) = value.lost.first().filter(|_| usable.all(|platform| value.lost.contains(platform))) {
+                return Fact::Failed { why: LookupError::lost_platform(first), at: *at };
+            }
+        }
+        fact
     }
 
     async fn by_engine(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         // Unreadable credentials are reported by the direct query; this one is made without any.
-        let login = self.credentials().header(image).await.ok().flatten();
+        let login = self.credentials().get_for(image).await.ok().flatten().map(|secret| secret.header(&image.host));
         self.distribution(image, login.as_ref()).await
     }
 

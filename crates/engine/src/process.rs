@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, quoted};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -41,6 +41,16 @@ impl Process {
 
     pub fn clock(&self) -> Clock {
         self.clock
+    }
+
+    /// Returns the `sudo` that gives a command the user of this process, and so its socket and its logins; `None` without one.
+    pub fn sudo(&self) -> Option<String> {
+        let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty() && !self.is_simulated());
+        let caller = var("SUDO_USER")?;
+        Some(match var("USER") {
+            Some(user) if user != "root" && user != caller => format!("sudo -u {}", quoted(&user)),
+            _ => "sudo".to_owned(),
+        })
     }
 
     pub(crate) fn is_simulated(&self) -> bool {

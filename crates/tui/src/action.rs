@@ -47,7 +47,7 @@ actions! {
     NodeActions, "node-actions", "change node", "Lists what can be done with this node: drain, pause, activate, label, promote, demote or remove it; the picked action opens its plan.";
     Usage, "usage", "usage", "Lists the CPU and memory of services, and the CPU, memory and disk of nodes.";
     MeasureNodes, "measure-nodes", "measure nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
-    Outdated, "outdated", "updates", "Lists the services that have a newer build or version, and plans their updates.";
+    Outdated, "outdated", "refresh", "Opens the refresh plan: the services that have a newer build or version, and their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     Shell, "shell", "shell", "Opens a shell in the selected task, or in a running task of this service; the console comes back when it ends.";
@@ -152,7 +152,7 @@ actions! {
     Tour, "tour", "tour", "Shows or hides the tour of the demo.";
     Mouse, "mouse", "mouse", "Turns the mouse on or off. On: a click selects, a double click opens, the wheel moves, and the keys in the footer can be clicked. Off: the terminal selects text.";
     ThemePicker, "theme-picker", "theme", "Lists the themes to choose from.";
-    Refresh, "refresh", "refresh", "Refreshes the swarm's state now. Where commits are listed, it reads the dates of all.";
+    Refresh, "refresh", "reload", "Reads the swarm again now. Where commits are listed, it reads the dates of all.";
     Redraw, "redraw", "redraw", "Redraws the screen.";
     Quit, "quit", "quit", "Quits the console; asks first while a change is running.";
     ForceQuit, "force-quit", "quit now", "Quits the console from anywhere, also from a text; asks first while a change is running.";
@@ -189,7 +189,7 @@ named! {
         History, "history", "The history of changes.";
         Candidates, "candidates", "The list of images with the revisions of a service, until you type; and the releases of a stack.";
         Usage, "usage", "What services and nodes use of CPU, memory and disk.";
-        Outdated, "outdated", "The pins of all services that have a newer build or version.";
+        Outdated, "outdated", "The refresh plan: all services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";
         Variables, "variables", "The limits and variables of a service.";

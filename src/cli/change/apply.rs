@@ -7,6 +7,7 @@ use pinnace_core::change::{
     ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
 };
 use pinnace_core::finding::Severity;
+use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Goal, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
@@ -15,7 +16,9 @@ use pinnace_core::wire::v1::UnstartedOutput;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{Observation, World, selector};
 use pinnace_engine::docker::Rotate;
-use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, TakeoverRefusal, change_id, execute};
+use pinnace_engine::execute::{
+    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
+};
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
@@ -161,16 +164,21 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
 #[derive(Clone, Copy)]
 pub struct Rerun {
     /// The version of the ticket at which its owner was found silent.
-    pub silent_at: Option<u64>,
+    silent_at: Option<u64>,
 }
 
 impl Rerun {
-    pub fn is_silent(self, ticket: &pinnace_core::journal::ChangeTicket) -> bool {
+    /// `rested` is the change as it was last read after waiting for it.
+    pub fn after(rested: Option<&ChangeTicket>) -> Self {
+        Self { silent_at: rested.filter(|ticket| ticket.labels.question().is_none()).map(|ticket| ticket.index) }
+    }
+
+    pub fn is_silent(self, ticket: &ChangeTicket) -> bool {
         self.silent_at == Some(ticket.index)
     }
 }
 
-/// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
+/// Applies a change, and prints its events and its outcome.
 pub async fn follow(
     session: &Session,
     admitted: Admitted,
@@ -178,17 +186,36 @@ pub async fn follow(
     rerun: Option<Rerun>,
     json: bool,
 ) -> Result<Exit, Failure> {
+    let plan = &admitted.plan().clone();
+    let (progress, outcome) = Box::pin(carry_out(session, admitted, how, rerun, json)).await?;
+    let result = Box::pin(ChangeResult::read(session, plan, progress, outcome, json)).await;
+    if json {
+        session.out.json(&result.to_json());
+    }
+    outcome_text::print(session, &result, json);
+    Ok(result.exit())
+}
+
+/// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
+pub(super) async fn carry_out(
+    session: &Session,
+    admitted: Admitted,
+    how: &SharedApplyArgs,
+    rerun: Option<Rerun>,
+    json: bool,
+) -> Result<(Progress, RunOutcome), Failure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change, |ticket| {
         rerun.is_some_and(|rerun| rerun.is_silent(ticket))
     })
     .await;
     let start = start.map_err(|refusal| not_taken_over(&plan.change_name(), refusal))?;
-    let on_failure = how.on_failure.map(|chosen| match chosen {
-        OnFailureArg::RollBackAll => OnFailure::RollBackAll,
-        OnFailureArg::RollBackUnit => OnFailure::RollBackUnit,
-        OnFailureArg::Stop => OnFailure::Stop,
-        OnFailureArg::Continue => OnFailure::Continue,
+    let on_failure = how.on_failure.and_then(|chosen| match chosen {
+        OnFailureArg::RollBackAll => Some(OnFailure::RollBackAll),
+        OnFailureArg::RollBackUnit => Some(OnFailure::RollBackUnit),
+        OnFailureArg::Stop => Some(OnFailure::Stop),
+        OnFailureArg::Continue => Some(OnFailure::Continue),
+        OnFailureArg::Alone => None,
     });
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
     let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
@@ -219,12 +246,7 @@ pub async fn follow(
         hint: format!("{} says how far it got, and takes it over", Command::Resume(plan.change_name(), Vec::new())),
         exit: Exit::Partial,
     })??;
-    let result = Box::pin(ChangeResult::read(session, plan, progress, outcome, json)).await;
-    if json {
-        session.out.json(&result.to_json());
-    }
-    outcome_text::print(session, &result, json);
-    Ok(result.exit())
+    Ok((progress, outcome))
 }
 
 /// Orders the change to stop after the current step on the first signal, and to detach at once on the second.

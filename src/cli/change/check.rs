@@ -5,6 +5,7 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
 use pinnace_core::planner::{check, data_at_stake, ignored_labels};
 use pinnace_core::reference::ImageRef;
+use pinnace_core::refresh::holding_slips;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
@@ -65,6 +66,7 @@ pub(super) async fn findings(
     findings.extend(check::running_image_checks::check(group, &pins::read(&before), world, facts));
     findings.extend(check::running_image_checks::unchecked(group, world, facts));
     findings.extend(world.members(group).flat_map(|service| ignored_labels(service, Severity::Warning)));
+    findings.extend(world.members(group).flat_map(holding_slips));
     findings.extend(world.members(group).flat_map(|service| data_at_stake(world, service)));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.

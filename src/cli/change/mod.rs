@@ -11,6 +11,7 @@ pub(super) mod plan;
 mod plan_text;
 pub(super) mod planning;
 mod progress_text;
+pub(super) mod refresh;
 mod result;
 pub(super) mod resume;
 pub(super) mod scale;

@@ -238,7 +238,7 @@ impl PlanView<'_> {
     }
 }
 
-fn add_note(document: &mut Document, is_risk: bool, text: &str) {
+pub(super) fn add_note(document: &mut Document, is_risk: bool, text: &str) {
     if is_risk {
         document.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(text));
     } else {

@@ -45,7 +45,10 @@ pub async fn print(
     events: &mut UnboundedReceiver<ChangeEvent>,
     progress: &mut Progress,
 ) {
-    session.out.gap();
+    // The updates of a refresh stand one below the other.
+    if !plan.refresh {
+        session.out.gap();
+    }
     let mut printer = ProgressPrinter {
         naming: session.out.naming(),
         is_logged: is_logged(session),

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use pinnace_core::finding::{Code, Finding};
 use pinnace_core::history::RolledBack;
-use pinnace_core::pinning::export;
 use pinnace_core::pinning::stack_file::{self, Variables};
+use pinnace_core::pinning::{self, export};
 use pinnace_core::pins;
 use pinnace_core::plan::{Goal, Scope, ServiceFate};
 use pinnace_core::planner::check::similar_stack::similar_stack;
+use pinnace_core::planner::check::stack_file::NamedText;
 use pinnace_core::planner::{check, data_at_stake_later};
-use pinnace_core::report::updates;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
@@ -30,6 +30,8 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
 
+const SAME_FILE: &str = "name the file that `docker stack deploy` gets, with the same variables";
+
 pub(super) fn variables() -> Variables {
     std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
@@ -37,7 +39,7 @@ pub(super) fn variables() -> Variables {
 }
 
 fn unusable(file: &Path, why: impl std::fmt::Display) -> Failure {
-    usage(format!("{}: {why}", name_of(file)), "name the file that `docker stack deploy` gets, with the same variables")
+    usage(format!("{}: {why}", name_of(file)), SAME_FILE)
 }
 
 fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
@@ -118,12 +120,12 @@ async fn new_databases(
     session: &Session,
     world: &World,
     group: &GroupKey,
-    file: &Path,
+    files: &[PathBuf],
     env_files: &[PathBuf],
 ) -> Option<Vec<Finding>> {
     let command = StackCommand {
         stack: group.name.clone(),
-        input: StackInput::read(&[file.to_owned()], env_files, &variables()).ok()?,
+        input: StackInput::read(files, env_files, &variables()).ok()?,
         prune: false,
         with_registry_auth: false,
         resolve_image: "never".to_owned(),
@@ -135,11 +137,11 @@ async fn new_databases(
     Some(new.filter_map(|service| data_at_stake_later(world, &service.after)).collect())
 }
 
-/// Checks the images of a stack file before its deploy; an error is exit code 1.
+/// Checks the images of stack files before their deploy; an error is exit code 1.
 pub async fn check(
     cli: &CliContext,
     name: &str,
-    file: &Path,
+    files: &[PathBuf],
     env_files: &[PathBuf],
     allow: &[Code],
     json: bool,
@@ -162,15 +164,19 @@ pub async fn check(
         }
         _ => stack(&world, name)?,
     };
-    let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
-    let mut images = check::stack_file::images(&group.name, &text, &variables).map_err(|why| unusable(file, why))?;
+    let mut texts = Vec::new();
+    for file in files {
+        let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
+        texts.push(NamedText { name: name_of(file), text });
+    }
+    let mut images = check::stack_file::images(&group.name, &texts, &variables).map_err(|why| usage(why, SAME_FILE))?;
     images.retain(|file| {
         scope == Scope::Group
             || world.members(&group).any(|service| service.name == file.service && scope.holds(service))
     });
     if images.is_empty() {
         return Err(usage(
-            format!("`{name}` is a service of {group}, and {} does not have it", name_of(file)),
+            format!("`{name}` is a service of {group}, and no stack file has it"),
             "name a stack; for a first deploy, write it as `stack/NAME`",
         ));
     }
@@ -183,7 +189,7 @@ pub async fn check(
     // Docker takes `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|file| file.image.with_tag()).collect();
     let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
-    if let Goal::Pins { text, set, .. } = updates::pinning(&world, &group, &in_force, as_pins) {
+    if let Goal::Pins { text, set, .. } = pinning::goal(&world, &group, &in_force, as_pins) {
         let edited = EditedPinDoc { text, set, remarks: Vec::new() };
         let all = findings(&session, &mut world, &mut facts, &group, edited).await?.into_iter();
         let names: BTreeSet<&String> = images.iter().map(|file| &file.service).collect();
@@ -192,8 +198,10 @@ pub async fn check(
     }
     // This comes last, because it uses the build times that the checks of pins have read.
     found.extend(check::stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
-    if images.iter().any(|file| world.service_named(&file.service).is_none()) && !is_standard_stream(file) {
-        found.extend(Box::pin(new_databases(&session, &world, &group, file, env_files)).await.unwrap_or_default());
+    if images.iter().any(|file| world.service_named(&file.service).is_none())
+        && !files.iter().any(|file| is_standard_stream(file))
+    {
+        found.extend(Box::pin(new_databases(&session, &world, &group, files, env_files)).await.unwrap_or_default());
     }
     let images: Vec<_> = images.into_iter().map(|file| file.image).collect();
     let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();

@@ -3,9 +3,10 @@
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::report::updates::{self, Level, Outdated};
+use pinnace_core::report::updates::{Level, Offer, Outdated};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
+use pinnace_core::{pinning, refresh};
 
 use super::planning::{self, PlanWithInput};
 use crate::cli::Failure;
@@ -21,15 +22,11 @@ pub(super) async fn plan(
     (level, skip): (UpdateLevel, &[String]),
     ways: &PlanArgs,
 ) -> Result<PlanWithInput, Failure> {
-    let level = match level {
-        UpdateLevel::Digest => Level::Digest,
-        UpdateLevel::Patch => Level::Patch,
-        UpdateLevel::Minor => Level::Minor,
-    };
+    let level = Level::from(level);
     let skipped = planning::services_named(world, group, skip)?;
     let is_skipped = |row: &Outdated| skipped.contains(&row.service);
     let rows = survey(session, world, Some((group, scope)), DateReach::None, |row| {
-        row.best(level).filter(|_| !is_skipped(row)).map(|offer| vec![offer])
+        row.allowed(level).filter(|_| !is_skipped(row)).map(|offer| vec![offer])
     });
     let (skipped, mut rows): (Vec<Outdated>, Vec<Outdated>) = rows.await?.into_iter().partition(is_skipped);
     let in_force = session.pins_in_force(world, group).await?;
@@ -38,17 +35,15 @@ pub(super) async fn plan(
         skipped.iter().map(|row| Finding::new(Severity::Info, Code::LeftOut, row.name.clone(), "left out by `--skip`")),
     );
     loop {
-        let images = rows.iter().filter_map(|row| Some((row.name.as_str(), row.best(level)?.image.as_str())));
-        let goal = updates::pinning(world, group, &in_force, images);
+        let images = rows.iter().filter_map(|row| Some((row.name.as_str(), taken(row, level)?.image.as_str())));
+        let goal = pinning::goal(world, group, &in_force, images);
         let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
         // A moved tag, or one without a version, shows only in the image that it changes the data.
-        let is_risk = |finding: &&Finding| {
-            [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
-        };
+        let is_risk = |finding: &&Finding| refresh::risks_data(finding);
         let before = remarks.len();
         for row in &mut rows {
             let risk = drawn.draft.plan.findings.iter().filter(is_risk).find(|risk| risk.services.contains(&row.name));
-            let Some((risk, offer)) = risk.zip(row.best(level).cloned()) else { continue };
+            let Some((risk, offer)) = risk.zip(taken(row, level).cloned()) else { continue };
             remarks.push(left_out(row, format!("{} is left out: {}", offer.tag, risk.message)));
             row.offers.retain(|other| *other != offer);
         }
@@ -62,20 +57,20 @@ pub(super) async fn plan(
     }
 }
 
+fn taken(row: &Outdated, level: Level) -> Option<&Offer> {
+    row.allowed(level).filter(|offer| row.lacks_age(offer).is_none())
+}
+
 fn left_out(row: &Outdated, message: String) -> Finding {
     Finding::new(Severity::Info, Code::NotUpdated, row.name.clone(), message)
 }
 
 fn remarks(row: &Outdated, level: Level) -> Vec<Finding> {
-    let risky = row.offers.iter().filter(|offer| offer.level <= level && offer.risks_data());
-    let risky = risky.map(|offer| {
-        let why = if offer.changes_data { "it changes the data" } else { "it cannot be undone; back up, then pin it" };
-        format!("{} is left out: {why}", offer.tag)
-    });
+    let risky = row.data_risks(level).map(|(tag, why)| format!("{tag} is left out: {why}"));
     let unknown =
         row.unknown.iter().filter(|_| level > Level::Digest).map(|why| format!("newer tags are not known: {why}"));
     // For cron, a registry that does not answer must not look like one with nothing new.
     let severity = if row.has_failed { Severity::Error } else { Severity::Info };
-    let all = risky.chain(unknown).chain(row.notes.iter().cloned());
+    let all = risky.chain(row.label_remarks(level)).chain(unknown).chain(row.notes.iter().cloned());
     all.map(|message| Finding { severity, ..left_out(row, message) }.on([row.name.clone()])).collect()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::SpecOutline;
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::ImageRef;
@@ -106,7 +106,7 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
             needed.runs |= owner.runs;
             needed.services.extend(owner.services.iter().cloned());
         }
-        if let Some(why) = fact.failed().filter(|why| **why != LookupError::NotFound) {
+        if let Some(why) = fact.failed().filter(|why| !why.is_missing()) {
             gaps.insert(why.sentence(&image.host, "such image"));
         }
         gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks anyway", image.host)));

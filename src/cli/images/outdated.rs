@@ -92,6 +92,7 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         session.out.json(&OutdatedOutput { cluster: &session.name, services: services.collect() });
     } else {
         print(&session, &rows, &world);
+        hints(&session, &rows, asked.group.as_deref());
     }
     Ok(if rows.iter().any(|row| row.has_failed) { Exit::Trouble } else { Exit::Done })
 }
@@ -138,14 +139,12 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
     }
     document.title(&updates::summary(rows));
     out.print(&document);
-    hints(session, rows, world);
 }
 
-fn hints(session: &Session, rows: &[Outdated], world: &World) {
+fn hints(session: &Session, rows: &[Outdated], target: Option<&str>) {
     let out = &session.out;
-    let fixable = rows.iter().find(|row| row.best(Level::Patch).is_some());
-    if let Some(service) = fixable.and_then(|row| world.services.get(&row.service)) {
-        let plan = Command::Plan(GroupKey::of(service).to_string(), vec![Flag::UpdatePatch]);
+    if rows.iter().any(|row| row.allowed(Level::Patch).is_some()) {
+        let plan = Command::PlanRefresh(target.map(str::to_owned));
         out.hint(&(plan + " plans the patch versions, and new builds of the same tags"));
     }
     if let Some((row, offer)) = rows.iter().find_map(|row| Some((row, row.offer(Level::Commit)?))) {

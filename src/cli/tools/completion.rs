@@ -24,7 +24,7 @@ const VARIABLE: &str = "PINNACE_COMPLETE";
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The ids of the arguments that name a group, a member or a service.
-const TARGETS: [&str; 5] = ["group", "target", "service", "what", "replicas"];
+const TARGETS: [&str; 6] = ["group", "target", "targets", "service", "what", "replicas"];
 
 /// The ids of the arguments that name an image.
 const IMAGES: [&str; 4] = ["pin", "image", "base", "reference"];
@@ -263,8 +263,8 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "top", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "deploy",
-            "wait", "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report",
+            "status", "why", "top", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "refresh",
+            "deploy", "wait", "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report",
             "history",
         ];
         assert_eq!(verbs, named);

@@ -258,6 +258,23 @@ fn a_later_build_with_a_provenance_takes_nothing_away() {
 
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
+fn a_rebuild_without_a_change_restarts_nothing() {
+    let mut stack = Stack::on(3);
+    stack.is_attested = true;
+    let image = format!("{}/{}/local:dev", stack.lab.registry, stack.name);
+    let first = stack.build(&image, 1);
+    stack.deploy(&image).exit(0);
+    let tasks = stack.lab.engine(1).running(&stack.service());
+    assert_ne!(stack.build(&image, 1), first, "containerd's store gives it another id");
+    assert!(stack.deploy(&image).exit(0).has("nothing to do"));
+    assert_eq!((stack.offers(), stack.lab.engine(1).running(&stack.service())), (json!([]), tasks));
+    let changed = stack.build(&image, 2);
+    stack.deploy(&image).exit(0);
+    assert_eq!(stack.running_id(), changed);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_local_build_stays_in_a_restart_and_does_not_leave_its_node_unasked() {
     let stack = Stack::on(1);
     let image = |tag: &str| format!("{}/{}/local:{tag}", stack.lab.registry, stack.name);

@@ -12,6 +12,7 @@ mod node_labels;
 mod patroni;
 mod plan_options;
 mod plans;
+mod refresh;
 mod revisions;
 pub mod rollback;
 mod scaling;

@@ -76,7 +76,7 @@ fn the_engine_has_no_circles_of_modules() {
 }
 
 /// The subjects of core, from the bottom.
-const FLOORS: [&str; 21] = [
+const FLOORS: [&str; 23] = [
     "text",
     "time",
     "finding",
@@ -97,6 +97,8 @@ const FLOORS: [&str; 21] = [
     "planner",
     "admission",
     "report",
+    "refresh",
+    "queue",
     "wire",
 ];
 

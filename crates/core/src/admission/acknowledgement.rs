@@ -41,13 +41,22 @@ impl Acknowledgement {
 
     /// Writes the list that accepts the warnings of a plan, and no others.
     pub fn list_for(plan: &Plan) -> String {
+        Self::list(plan, |name| short_name(plan, name))
+    }
+
+    /// Writes that list with whole names, so that it accepts nothing in another group.
+    pub(crate) fn list_in_swarm(plan: &Plan) -> String {
+        Self::list(plan, |name| name)
+    }
+
+    fn list<'a>(plan: &'a Plan, named: impl Fn(&'a str) -> &'a str) -> String {
         let mut entries = BTreeSet::new();
         for finding in plan.to_acknowledge() {
             let names = subjects(plan, finding);
             if finding.services.is_empty() || names.len() > NAMED {
                 entries.insert(finding.code.clone());
             } else {
-                entries.extend(names.iter().map(|name| format!("{}:{}", finding.code, short_name(plan, name))));
+                entries.extend(names.iter().map(|name| format!("{}:{}", finding.code, named(name))));
             }
         }
         clean(&Vec::from_iter(entries).join(","))

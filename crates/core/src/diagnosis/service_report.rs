@@ -24,7 +24,7 @@ pub struct ServiceReport<'a> {
 impl<'a> ServiceReport<'a> {
     pub fn of(world: &World, facts: &Facts, service: &'a Service) -> Self {
         let diagnosis = diagnose(world, facts, service);
-        let next = next_step(world, service, diagnosis.as_ref());
+        let next = next_step(world, service, diagnosis.as_ref()).map(|next| cause::with_peers(world, service, next));
         Self { service, diagnosis, concerns: concerns::of(world, service), next }
     }
 

@@ -78,6 +78,11 @@ codes! {
         "image \"ghcr.io/acme/api:2.9\" could not be verified: ghcr.io has no `2.9` of `acme/api`";
         "Check the spelling, and that the build was pushed.";
         "OCI distribution-spec, MANIFEST_UNKNOWN; the words are those of pgEdge control-plane pull request 401";
+    Broken = "image-broken", "error; warning for a rollback that some nodes can pull":
+        "The registry lists the image, but lacks a part of it: a node that does not have it yet cannot start it.";
+        "image \"ghcr.io/acme/api:2.9\" cannot be pulled: ghcr.io lists it, but its manifest for linux/amd64 is missing";
+        "Push it again, or choose another image. Keep the registry's clean-up from deleting the untagged manifests below an index.";
+        "OCI distribution-spec: a manifest may be deleted although an index lists it";
     Denied = "image-denied", "error":
         "The registry refuses the credentials used here.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io refuses the credentials used here";
@@ -210,7 +215,7 @@ codes! {
         "Pin the tag again to run what it names now.";
         "OCI distribution-spec: a tag may be moved";
     DigestGone = "digest-gone", "warning":
-        "The registry no longer has the running image: it restarts only on nodes that have it cached.";
+        "The registry no longer has the running image, lacks a part of it, or blocks it: it restarts only on nodes that have it cached.";
         "@9a8b7c6d runs, but ghcr.io no longer has it";
         "Push it again, or change to an image that exists.";
         "OCI distribution-spec: manifests may be deleted";
@@ -288,6 +293,11 @@ codes! {
         "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with `--resolve-image changed` or `never` and the file's image is unchanged";
         "Make the same change there: `pinnace pins GROUP --permanent` prints what to write.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
+    OtherUpdater = "other-updater", "info":
+        "Shepherd or Gantry runs in the swarm. It gives services the build that their tag names, and so may undo a rollback.";
+        "Shepherd (ops_shepherd) may undo a rollback to the earlier build of `latest`";
+        "Stop it, or take the service out of its list, until the tag names a build that works.";
+        "the documentation of Shepherd and of Gantry";
     NotScalable = "not-scalable", "error":
         "The service has no replica count: it is global, or a job.";
         "it runs one task on each of its nodes: it has no replica count";
@@ -375,8 +385,8 @@ codes! {
         "it looks healthy, but its last deploy is likely why shop_api, shop_worker fail";
         "Read the reasons in `pinnace why`, and acknowledge.";
         "the diagnosis";
-    OtherCause = "other-cause", "warning":
-        "The trouble of this service did not begin with its deploy, and another service or a node is a better suspect.";
+    OtherCause = "other-cause", "warning; info if the service runs, and only logs errors":
+        "The trouble of this service did not begin with its deploy, or another service or a node is a better suspect.";
         "its own rollback will likely not help; likely cause: shop_redis was scaled to 0";
         "Fix that first.";
         "the diagnosis";

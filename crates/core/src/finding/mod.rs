@@ -106,6 +106,7 @@ impl Finding {
                 Code::NameShared,
                 Code::UnsetVariable,
                 Code::ManagerMajority,
+                Code::OtherUpdater,
             ]
             .into_iter()
             .any(|code| self.is(code))

@@ -15,7 +15,7 @@ pub(crate) use edit_findings::edit_findings;
 pub(crate) use effective::image_of_manifest;
 pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
 pub(crate) use scopes::covered_by;
-pub use scopes::{cluster_keys, edit, key_for, synonyms, template};
+pub use scopes::{cluster_keys, edit, goal, key_for, synonyms, template};
 pub(crate) use short_commits::read_typed;
 pub use short_commits::{whole_commits, with_whole_commits};
 pub use spec_pins::{spec_pins, with_cleared_spec_pins};

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::pins::{PinScope, covers, edit_as_read, key_by, names_of, read, set, with_images_as_comments};
+use crate::plan::Goal;
 use crate::reference::ImageRef;
 use crate::swarm::safety_labels::READY_LABEL;
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
@@ -99,6 +100,20 @@ pub fn edit(
     }
     edit_as_read(text, &doc, edits);
     named
+}
+
+/// Returns the edit of a group's pins that gives these services these images.
+pub fn goal<'a>(
+    world: &World,
+    group: &GroupKey,
+    in_force: &str,
+    images: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Goal {
+    let pins: Vec<_> =
+        images.filter_map(|(service, image)| Some((key_for(world, group, service)?, Some(image.to_owned())))).collect();
+    let mut text = in_force.to_owned();
+    let set = edit(&mut text, world, group, &pins);
+    Goal::Pins { group: group.clone(), text, set }
 }
 
 /// Returns the initial document of a group without pins in force: comments that show what runs, and no pin.

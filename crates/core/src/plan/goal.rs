@@ -27,6 +27,12 @@ pub enum Goal {
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },
+    /// One update of a refresh: an edit of the pins that are in force when it is planned.
+    Refresh {
+        group: GroupKey,
+        /// By the names of the services.
+        images: BTreeMap<String, String>,
+    },
     /// A rollback of services to what they ran before.
     Back {
         group: GroupKey,
@@ -92,6 +98,7 @@ impl Goal {
     pub fn group(&self) -> &GroupKey {
         match self {
             Self::Pins { group, .. }
+            | Self::Refresh { group, .. }
             | Self::Back { group, .. }
             | Self::Redeploy { group, .. }
             | Self::Finish { group, .. }

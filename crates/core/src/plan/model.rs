@@ -97,6 +97,9 @@ pub struct Plan {
     /// Set if it deploys a stack file or a hotfix. Its kind is `Pin` then, which older programs can read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deploy: Option<super::DeploySource>,
+    /// Set if it is an update of a refresh, which also goes back for errors in its logs, or if it is stuck and nobody can be asked.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub refresh: bool,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
@@ -149,6 +152,7 @@ impl Plan {
             ends_hold: None,
             concurrent: Vec::new(),
             deploy: None,
+            refresh: false,
             findings: Vec::new(),
             extra: UnknownKeys::new(),
         }
@@ -377,6 +381,7 @@ pub fn identity(plan: &Plan) -> String {
     // A saved plan that accepts nothing keeps the id that an older program gave it.
     let all = if plan.accepts.is_empty() { all } else { serde_json::json!([all, plan.accepts]) };
     let all = plan.ends_hold.as_ref().map_or_else(|| all.clone(), |hold| serde_json::json!([all, hold]));
+    let all = if plan.refresh { serde_json::json!([all, "refresh"]) } else { all };
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
 }
 

@@ -58,6 +58,16 @@ impl Plan {
     /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
     /// or the time of one is not known.
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
+        Self::describe_total(&[self], settle)
+    }
+
+    /// Describes the time that some plans take one after another, like [`Self::describe_duration`].
+    pub fn describe_total(plans: &[&Self], settle: Duration) -> Option<String> {
+        let times: Vec<Duration> = plans.iter().map(|plan| plan.duration(settle)).collect::<Option<_>>()?;
+        Some(format!("about {}", span(times.into_iter().reduce(Duration::saturating_add)?)))
+    }
+
+    fn duration(&self, settle: Duration) -> Option<Duration> {
         let (mut waves, mut alone) = (BTreeMap::<u32, Duration>::new(), None::<Duration>);
         for (_, step) in self.active() {
             // A gate replaces the settle time.
@@ -79,6 +89,6 @@ impl Plan {
                 *sum = sum.saturating_add(time);
             }
         }
-        Some(format!("about {}", span(waves.into_values().fold(alone?, Duration::saturating_add))))
+        Some(waves.into_values().fold(alone?, Duration::saturating_add))
     }
 }

@@ -54,10 +54,10 @@ impl Draft<'_> {
         }
     }
 
-    /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
+    /// Returns whether a node cannot pull a service's image any more; until it answered, the plan waits for it.
     pub(super) fn is_image_gone(&mut self, input: &Inputs<'_>, service: &Service) -> bool {
         self.want(input, FactQuery::Image(service.image().to_owned()));
-        input.facts.is_gone(service.image())
+        input.facts.why_unpullable(service.image(), input.world.candidates(service)).is_some()
     }
 
     /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known

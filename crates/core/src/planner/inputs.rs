@@ -27,6 +27,8 @@ pub(crate) struct Inputs<'a> {
     /// The current time, for displayed ages only.
     pub now: Time,
     pub kind: PlanKind,
+    /// Set if the goal is the edit of the pins that an update of a refresh comes to.
+    pub is_refresh: bool,
     /// The text of the pins in force, and what it means, with the pins of a database's spec that the goal clears.
     pub pins_before: Option<String>,
     pub pins: PinDoc,
@@ -55,6 +57,7 @@ impl<'a> Inputs<'a> {
             history,
             now,
             kind,
+            is_refresh: false,
             pins_before: pins.map(str::to_owned),
             pins: in_force,
             ends_hold: EndedHold::of(world, group).filter(|hold| matches!(goal, Goal::Back { .. }) || !hold.stands),
@@ -160,7 +163,11 @@ fn kind_of(goal: &Goal, history: &GroupHistory) -> PlanKind {
             PlanKind::Scale
         }
         Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
-        Goal::Pins { .. } | Goal::Permanent { .. } | Goal::Deploy { .. } | Goal::Drift { .. } => PlanKind::Pin,
+        Goal::Pins { .. }
+        | Goal::Refresh { .. }
+        | Goal::Permanent { .. }
+        | Goal::Deploy { .. }
+        | Goal::Drift { .. } => PlanKind::Pin,
         Goal::Redeploy { .. } | Goal::Finish { .. } => PlanKind::Redeploy,
         Goal::Nodes { .. } | Goal::Labels { .. } => PlanKind::Nodes,
         Goal::Scale { .. } => PlanKind::Scale,

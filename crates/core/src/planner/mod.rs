@@ -54,7 +54,11 @@ pub struct PlanDraft {
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
-    let input = &Inputs::new(goal, options, world, facts, now);
+    let edit = goal.as_edit(world);
+    let input = &Inputs {
+        is_refresh: edit.is_some(),
+        ..Inputs::new(edit.as_ref().unwrap_or(goal), options, world, facts, now)
+    };
     let mut draft = goal::draft_steps(input);
     order::arrange(input, &mut draft);
     let mut concurrent = Vec::new();
@@ -78,6 +82,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         accepts: draft.accepts,
         ends_hold: input.ends_hold.clone(),
         deploy: draft.source,
+        refresh: input.is_refresh,
         concurrent,
         findings: gathered(draft.findings),
         ..Plan::empty(input.group.clone(), input.kind, now)

@@ -50,6 +50,10 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode, scaled
         (Fact::Known { value, .. }, _) => value,
         _ => return None,
     };
+    if let Some(platform) = node.platform.as_ref().filter(|platform| known.lost.contains(platform)) {
+        let refusal = refusal(image, &LookupError::lost_platform(platform));
+        return Some(Problem::new(refusal.cause, refusal.hint));
+    }
     if let (Some(platforms), Some(platform)) = (&known.platforms, &node.platform)
         && !platforms.contains(platform)
     {

@@ -24,6 +24,10 @@ const SHARED: &str = "shared";
 pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
 const WORKLOADS: [&str; 3] = ["server", "job", "periodic"];
 
+/// The labels that limit the updates which nobody has chosen.
+pub(crate) const UPDATE_LABEL: &str = "pinnace.update";
+pub(crate) const MIN_AGE_LABEL: &str = "pinnace.min-age";
+
 fn letters(key: &str) -> impl Iterator<Item = char> {
     key.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
 }
@@ -40,10 +44,12 @@ pub fn resembled(key: &str) -> Option<&'static str> {
         (STEP_DOWN_LABEL, 2),
         (DATA_LABEL, 1),
         (WORKLOAD_LABEL, 2),
+        (UPDATE_LABEL, 2),
+        (MIN_AGE_LABEL, 2),
     ];
-    for (label, slips) in known {
+    for (label, most) in known {
         let known: String = letters(label).collect();
-        if key.contains(&known) || (key.len().abs_diff(known.len()) <= slips && osa_distance(&key, &known) <= slips) {
+        if key.contains(&known) || (key.len().abs_diff(known.len()) <= most && osa_distance(&key, &known) <= most) {
             return Some(label);
         }
     }
@@ -95,25 +101,31 @@ impl Service {
     }
 }
 
-/// Describes the labels of a service that look like safety labels and have no effect.
-pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
+/// Describes the keys of a service that are nearly those of the chosen safety labels, or contradict them.
+pub(crate) fn slips(service: &Service, fate: &str, is_chosen: impl Fn(&str) -> bool) -> Vec<Problem> {
     let mut found = Vec::new();
     for (kind, labels) in [("label", &service.labels), ("container label", &service.names.safety_labels)] {
         for (key, value) in labels {
-            let Some(label) = resembled(key) else { continue };
+            let Some(label) = resembled(key).filter(|label| is_chosen(label)) else { continue };
             if service.safety_label(label) == Some(value) {
                 continue;
             }
             found.push(if letters(key).eq(letters(label)) {
                 Problem::new(
-                    format!("the {kind} `{key}` is ignored: another one contradicts it"),
+                    format!("the {kind} `{key}` {fate}: another one contradicts it"),
                     format!("keep only one `{label}`, under `deploy.labels`"),
                 )
             } else {
-                Problem::new(format!("the {kind} `{key}` is ignored"), format!("did you mean `{label}`?"))
+                Problem::new(format!("the {kind} `{key}` {fate}"), format!("did you mean `{label}`?"))
             });
         }
     }
+    found
+}
+
+/// Describes the labels of a service that look like safety labels and have no effect. One about updates holds its service instead.
+pub(crate) fn mistakes(service: &Service) -> Vec<Problem> {
+    let mut found = slips(service, "is ignored", |label| ![UPDATE_LABEL, MIN_AGE_LABEL].contains(&label));
     if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() && !service.has_shared_data() {
         let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
         found.push(Problem::new(

@@ -20,6 +20,8 @@ pub struct Invocation {
     pub docker_option: Option<String>,
     /// The options that the typed verb lacks, each with a verb that has it.
     pub foreign_flags: BTreeMap<String, String>,
+    /// What stood before it, such as `sudo`. Another user has other logins.
+    pub sudo: Option<String>,
 }
 
 impl Invocation {
@@ -41,8 +43,21 @@ impl Invocation {
         }
     }
 
-    /// Adds the cluster to a command line that acts on one.
+    /// Adds the cluster to a command line that acts on one, and the `sudo`.
     pub fn complete(&self, line: &str) -> String {
+        let words: Vec<&str> = line.split(' ').collect();
+        // Without an argument, a sentence only speaks of a command of Docker.
+        let is_run = matches!(
+            words[..],
+            ["pinnace", ..] | ["docker", "login", ..] | ["docker", _, "ls"] | ["docker", _, _, _, ..]
+        );
+        match &self.sudo {
+            Some(sudo) if is_run => format!("{sudo} {}", self.with_cluster(line)),
+            _ => self.with_cluster(line),
+        }
+    }
+
+    fn with_cluster(&self, line: &str) -> String {
         let words: Vec<&str> = line.split(' ').collect();
         match (&words[..], &self.docker_option) {
             (["pinnace"], _) => [&[line.to_owned()], &self.options[..]].concat().join(" "),
@@ -55,7 +70,6 @@ impl Invocation {
                 }
                 format!("{line} {}", self.options.join(" "))
             }
-            // Without an argument, a sentence only speaks of the command.
             (["docker", object, "ls"] | ["docker", object, _, _, ..], Some(option))
                 if SWARM_OBJECTS.contains(object) =>
             {
@@ -127,6 +141,21 @@ mod tests {
         }
         let at_host = Invocation::of_cluster("ssh://ops@mgr-1");
         assert_eq!(at_host.sentence("`pinnace status` or ` this"), "`pinnace status --host ssh://ops@mgr-1` or ` this");
+    }
+
+    #[test]
+    fn a_command_keeps_the_sudo() {
+        let typed = Invocation { sudo: Some("sudo".into()), ..Invocation::of_cluster("prod") };
+        for (line, expected) in [
+            ("pinnace history", "sudo pinnace history --context prod"),
+            ("docker login ghcr.io", "sudo docker login ghcr.io"),
+            ("docker service rm web", "sudo docker --context prod service rm web"),
+            ("sudo pinnace history --context prod", ""),
+            ("docker stack deploy", ""),
+            ("--unverified", ""),
+        ] {
+            assert_eq!(typed.complete(line), if expected.is_empty() { line } else { expected });
+        }
     }
 
     #[test]

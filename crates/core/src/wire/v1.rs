@@ -6,6 +6,7 @@ mod images;
 mod inspect;
 mod inspection;
 mod pending;
+mod refresh;
 mod releases;
 mod tools;
 mod wait;
@@ -21,6 +22,7 @@ pub use pending::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
     WhyMovedTask, WhyNode, WhyOutput,
 };
+pub use refresh::{RefreshOutput, RefreshRemark, RefreshUpdate, RefreshedService};
 pub use releases::{
     KeptRelease, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
 };

@@ -38,7 +38,7 @@ impl Degradation {
         match self {
             Self::CutOff(_) => Some(self.describe(offset)),
             // Without a try nobody can know that it is over.
-            Self::WriteFailed(_) => Some(format!("{}; refresh to try again", self.describe(offset))),
+            Self::WriteFailed(_) => Some(format!("{}; reload to try again", self.describe(offset))),
             Self::Slow(_) => None,
         }
     }
@@ -60,7 +60,7 @@ impl Degradation {
         match self {
             Self::CutOff(cut_off) => cut_off.hint(),
             Self::WriteFailed(_) => {
-                "check the managers, then refresh to try again; the failed change may still be carried out".to_owned()
+                "check the managers, then reload to try again; the failed change may still be carried out".to_owned()
             }
             Self::Slow(_) => "check the load of the engine's host, and the network to it".to_owned(),
         }

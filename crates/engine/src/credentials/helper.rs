@@ -15,8 +15,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::{CredentialError, CredentialResult, Redacted, RegistryCredential};
 use pinnace_core::text::sanitize::clean;
 
-/// The time limit of a credential helper: it may query a keyring, but never a person.
-const LIMIT: Duration = Duration::from_secs(5);
+/// The time limit of a credential helper: it may start a cloud's client and fetch a token, but never ask a person.
+const LIMIT: Duration = Duration::from_secs(30);
 /// The largest answer of a helper, in bytes.
 const MOST: u64 = 1 << 20;
 /// The output of a helper that has no credentials for a registry.

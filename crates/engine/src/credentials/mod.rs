@@ -24,11 +24,13 @@ use pinnace_core::text::command::Command;
 pub use pinnace_core::text::redacted::Redacted;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
+use tokio::time::error::Elapsed;
 
 use crate::lock;
 use crate::text_files::{FileKind, read_text};
 
-/// The age from which a helper's answer is not relied on once a registry has refused it: many lookups fail together.
+/// The age from which a helper is asked again, once a registry has refused its answer or a service is to get it. Many lookups fail
+/// together.
 const FRESH: Duration = Duration::from_secs(2);
 /// The time after which a helper that failed is asked again.
 const AGAIN: Duration = Duration::from_secs(30);
@@ -95,22 +97,25 @@ struct CredentialStoreInner {
     /// The answers so far, by host and source.
     read: Mutex<HashMap<(String, CredentialLocation), Arc<CachedCredential>>>,
     path: Option<std::ffi::OsString>,
+    /// Each helper that runs holds a share of it.
+    helpers: tokio::sync::RwLock<()>,
+    last_helper_ended: Mutex<Option<Instant>>,
 }
 
 /// The answer of a helper or an entry; it is set once.
+#[derive(Default)]
 struct CachedCredential {
-    since: Instant,
-    answer: OnceCell<CredentialResult>,
+    answer: OnceCell<(Instant, CredentialResult)>,
 }
 
 impl CachedCredential {
-    fn new() -> Arc<Self> {
-        Arc::new(Self { since: Instant::now(), answer: OnceCell::new() })
+    fn is_older_than(&self, age: Duration) -> bool {
+        self.answer.get().is_some_and(|(at, _)| at.elapsed() > age)
     }
 
     /// Returns whether it is an error that may have ended, such as a locked keyring.
     fn is_stale(&self) -> bool {
-        self.answer.get().is_some_and(Result::is_err) && self.since.elapsed() > AGAIN
+        self.answer.get().is_some_and(|(_, answer)| answer.is_err()) && self.is_older_than(AGAIN)
     }
 }
 
@@ -167,8 +172,31 @@ impl CredentialStore {
     /// Asks again for credentials that a registry has refused or missed; returns whether there are others now.
     pub(crate) async fn read_again(&self, image: &ImageRef) -> bool {
         let Ok(before) = self.get_for(image).await else { return false };
-        lock(&self.0.read).retain(|(host, _), cached| *host != image.host || cached.since.elapsed() < FRESH);
+        self.forget_old_answers(&image.host);
         self.get_for(image).await.is_ok_and(|now| now != before)
+    }
+
+    fn forget_old_answers(&self, host: &str) {
+        lock(&self.0.read).retain(|(own, _), cached| own != host || !cached.is_older_than(FRESH));
+    }
+
+    /// Like [`tokio::time::timeout`], but the time begins again when a credential helper has ended. A helper has its own limit.
+    pub(crate) async fn timeout_beside_helpers<T>(
+        &self,
+        limit: Duration,
+        work: impl Future<Output = T>,
+    ) -> Result<T, Elapsed> {
+        let mut work = std::pin::pin!(work);
+        let mut since = Instant::now();
+        loop {
+            let late = match tokio::time::timeout_at(since + limit, &mut work).await {
+                Ok(done) => return Ok(done),
+                Err(late) => late,
+            };
+            let is_running = self.0.helpers.try_write().is_err();
+            let last = if is_running { Some(Instant::now()) } else { *lock(&self.0.last_helper_ended) };
+            since = last.filter(|last| *last > since).ok_or(late)?;
+        }
     }
 
     /// Keeps a login in memory for the life of this process; it takes precedence over credentials on disk.
@@ -184,7 +212,7 @@ impl CredentialStore {
     /// Returns the credentials for all repositories of a registry's host (`ghcr.io`, `docker.io`, `10.77.0.1:5001`);
     /// `None` if there are none.
     ///
-    /// A helper runs for at most 5 s, and its answer is kept until a registry refuses it.
+    /// The answer of a helper is kept until a registry refuses it.
     pub async fn get(&self, host: &str) -> CredentialResult {
         self.find(host_of(host), "").await
     }
@@ -195,8 +223,10 @@ impl CredentialStore {
         self.find(&image.host, &image.path).await
     }
 
-    /// Returns the value of `X-Registry-Auth` for an image, if there are credentials.
+    /// Returns the value of `X-Registry-Auth` for a service or a job, if there are credentials. A helper is asked anew, because its
+    /// earlier token may be about to expire.
     pub async fn header(&self, image: &ImageRef) -> Result<Option<Redacted>, CredentialError> {
+        self.forget_old_answers(&image.host);
         Ok(self.get_for(image).await?.map(|secret| secret.header(&image.host)))
     }
 
@@ -229,9 +259,9 @@ impl CredentialStore {
         let source = config.source_for(host, path);
         let cached = {
             let mut read = lock(&self.0.read);
-            let cached = read.entry((host.to_owned(), source.clone())).or_insert_with(CachedCredential::new);
+            let cached = read.entry((host.to_owned(), source.clone())).or_default();
             if cached.is_stale() {
-                *cached = CachedCredential::new();
+                *cached = Arc::default();
             }
             cached.clone()
         };
@@ -244,14 +274,21 @@ impl CredentialStore {
                 })
             };
             let Some(name) = &source.helper else { return entry() };
-            match helper::ask(name, key_of(host), self.0.path.as_deref()).await {
+            let _running = self.0.helpers.read().await;
+            let answer = helper::ask(name, key_of(host), self.0.path.as_deref()).await;
+            *lock(&self.0.last_helper_ended) = Some(Instant::now());
+            match answer {
                 Ok(None) => entry(),
                 Ok(found) => Ok(found),
                 // An entry in `auths` is still used if the store fails.
                 Err(error) => entry().ok().flatten().map_or(Err(error), |secret| Ok(Some(secret))),
             }
         };
-        cached.answer.get_or_init(look_up).await.clone()
+        let dated = || async {
+            let answer = look_up().await;
+            (Instant::now(), answer)
+        };
+        cached.answer.get_or_init(dated).await.1.clone()
     }
 }
 
@@ -456,8 +493,15 @@ mod tests {
         // The process that must end is a child of the helper.
         helper(home.path(), "slow", "sleep 60 & echo $! > \"$(dirname \"$0\")/pid\"; wait");
         let credentials = credentials.with_helpers_in(&format!("{}:/bin:/usr/bin", home.path().display()));
-        let why = credentials.get("slow.example").await.unwrap_err();
-        assert_eq!(why.to_string(), "docker-credential-slow: no answer within 5 s: it may wait for a passphrase");
+        let skip_the_wait = async {
+            while !std::fs::read_to_string(home.path().join("pid")).is_ok_and(|pid| pid.ends_with('\n')) {
+                tokio::task::yield_now().await;
+            }
+            tokio::time::pause();
+        };
+        let why = tokio::join!(credentials.get("slow.example"), skip_the_wait).0.unwrap_err();
+        tokio::time::resume();
+        assert_eq!(why.to_string(), "docker-credential-slow: no answer within 30 s: it may wait for a passphrase");
         assert!(why.hint.starts_with("unlock it in another terminal: `echo slow.example | docker-credential-slow get"));
         let pid = std::fs::read_to_string(home.path().join("pid")).unwrap();
         let process = PathBuf::from(format!("/proc/{}", pid.trim()));
@@ -469,6 +513,17 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         panic!("the helper still runs");
+    }
+
+    #[tokio::test]
+    async fn the_time_of_a_slow_helper_is_not_that_of_the_request() {
+        let (home, credentials) = with_config(r#"{"credHelpers": {"slow.example": "slow"}}"#);
+        helper(home.path(), "slow", r#"sleep 1; echo '{"Username": "u", "Secret": "s"}'"#);
+        let credentials = credentials.with_helpers_in(&format!("{}:/bin:/usr/bin", home.path().display()));
+        let limit = Duration::from_millis(300);
+        let login = credentials.timeout_beside_helpers(limit, credentials.get("slow.example")).await;
+        assert!(matches!(login, Ok(Ok(Some(_)))));
+        assert!(credentials.timeout_beside_helpers(limit, std::future::pending::<()>()).await.is_err());
     }
 
     /// A helper leads a session of its own, which has no terminal.

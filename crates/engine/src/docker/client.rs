@@ -13,6 +13,8 @@ use http::{Method, Request};
 use http_body_util::Full;
 use jiff::fmt::rfc2822::DateTimeParser;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use pinnace_core::reference::Platform;
+use pinnace_core::swarm::Node;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime};
@@ -66,6 +68,8 @@ struct DockerInner {
     held: Mutex<HeldSpecs>,
     keeps_releases: AtomicBool,
     node_engines: NodeEngines,
+    /// The platforms of the nodes, as they were last listed.
+    platforms: Mutex<Vec<Platform>>,
 }
 
 impl std::fmt::Debug for Docker {
@@ -107,6 +111,7 @@ impl Docker {
             held: Mutex::default(),
             keeps_releases: AtomicBool::default(),
             node_engines: NodeEngines::default(),
+            platforms: Mutex::default(),
         });
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
@@ -119,6 +124,21 @@ impl Docker {
 
     pub fn process(&self) -> &Process {
         &self.process
+    }
+
+    /// Returns the platforms that the nodes had when they were last listed.
+    pub(crate) fn node_platforms(&self) -> Vec<Platform> {
+        crate::lock(&self.inner.platforms).clone()
+    }
+
+    pub(super) fn note_platforms(&self, nodes: &[Node]) {
+        let mut platforms = Vec::new();
+        for node in nodes {
+            if !platforms.contains(&node.platform) {
+                platforms.push(node.platform.clone());
+            }
+        }
+        *crate::lock(&self.inner.platforms) = platforms;
     }
 
     pub fn endpoint(&self) -> &Endpoint {

@@ -282,10 +282,10 @@ impl DockerError {
                 "ask another manager; if none has a leader, start managers until more than half of them run; only if they are gone for good, run `docker swarm init --force-new-cluster` on one that is left"
             }
             Self::Http { .. } if self.is_out_of_sequence() => {
-                "the object changed in the meantime; refresh and try again"
+                "the object changed in the meantime; look at it, and try again"
             }
             Self::Http { .. } if self.says("DeadlineExceeded") || self.says("deadline exceeded") => {
-                "check the managers: an election, or one is unreachable; refresh before you try again"
+                "check the managers: an election, or one is unreachable; look at the swarm before you try again"
             }
             Self::Http { status: 401 | 403, .. } if self.says("/configs") => {
                 "allow this call in the proxy or plugin in front of the engine, or use `--journal disk`: only this machine then has the journal"
@@ -294,7 +294,7 @@ impl DockerError {
                 "allow this call in the proxy or authorization plugin in front of the engine"
             }
             Self::Http { status: 404, .. } => "refresh: the object does not exist, or no longer exists",
-            Self::Http { status: 409, .. } => "the name already exists; refresh and try again",
+            Self::Http { status: 409, .. } => "the name already exists; look at it, and try again",
             Self::Http { status: 400..500, .. } => "read the message: the engine refused the request",
             Self::Http { .. } => "read the engine's log on its host (journalctl -u docker)",
         };

@@ -1,13 +1,15 @@
 //! The images of the connected engine. The swarm has only the text of a spec; the engine of a node knows the build.
 
 use pinnace_core::history::rebuilt::is_bound_to;
-use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin};
+use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin, RunningBuild};
 use pinnace_core::plan::Rebuilt;
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::swarm::Service;
+use pinnace_core::text::hash::hex;
 use pinnace_core::time::Time;
 use serde::Deserialize as _;
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 use super::DockerError;
 use super::client::{Docker, filters};
@@ -18,7 +20,7 @@ const MOST: usize = 200;
 
 impl Docker {
     pub(super) async fn image_json(&self, reference: &str) -> Result<Option<Value>, DockerError> {
-        match self.get("reading an image", &format!("/images/{reference}/json")).await {
+        match self.get("reading an image", &format!("/images/{reference}/json?manifests=1")).await {
             Err(DockerError::Http { status: 404, message, .. }) if message.contains("No such image") => Ok(None),
             read => read.map(Some),
         }
@@ -33,7 +35,7 @@ impl Docker {
             .ok_or_else(|| DockerError::bad("reading an image", "it has no id"))?;
         let created = image["Created"].as_str().and_then(Time::parse);
         let build = Build::new(id, created, |key| image["Config"]["Labels"][key].as_str());
-        Ok(Some(LocalImage { origin: origin(&image), build }))
+        Ok(Some(LocalImage { origin: origin(&image), build, contents: contents(&image) }))
     }
 
     /// Lists the tags under which this engine has built images for a repository, the newest last.
@@ -58,17 +60,20 @@ impl Docker {
         Ok(tags)
     }
 
-    /// Returns the id and each `repository@digest` of the image of a task's container; none if this engine does not have the container.
-    pub(crate) async fn build_of(&self, task: &str) -> Result<Vec<String>, DockerError> {
+    /// Returns the image of a task's container.
+    pub(crate) async fn build_of(&self, task: &str) -> Result<RunningBuild, DockerError> {
         let query = filters(&[("label", &[format!("{TASK}={task}").as_str()])]);
         let all: Vec<Value> = self.get("reading the containers", &format!("/containers/json?all=1&{query}")).await?;
-        let container = all.iter().find(|container| container["Labels"][TASK] == task);
-        let Some(id) = container.and_then(|container| Digest::parse(container["ImageID"].as_str()?)) else {
-            return Ok(Vec::new());
+        let Some(container) = all.iter().find(|container| container["Labels"][TASK] == task) else {
+            return Ok(RunningBuild::default());
         };
+        let Some(id) = digest(&container["ImageID"]) else { return Ok(RunningBuild::default()) };
+        // containerd's store deletes an image whose tag is built again. Only the container still names its manifest.
         let image = self.image_json(id.as_str()).await?.unwrap_or_default();
-        let digests = Vec::<String>::deserialize(&image["RepoDigests"]).unwrap_or_default();
-        Ok([id.to_string()].into_iter().chain(digests).collect())
+        let mut contents = contents(&image);
+        contents.extend(digest(&container["ImageManifestDescriptor"]["digest"]));
+        let names = Vec::<String>::deserialize(&image["RepoDigests"]).unwrap_or_default();
+        Ok(RunningBuild { id: Some(id), names, contents })
     }
 
     /// Returns what this engine has built under a name, or may have, if it is the only node for a service.
@@ -94,7 +99,7 @@ impl Docker {
         let tasks = self.tasks_of(&service.id).await?;
         let witnessed = match Rebuilt::witness(service, name, &tasks) {
             Some(task) => self.build_of(&task.id).await?,
-            None => Vec::new(),
+            None => RunningBuild::default(),
         };
         if let Some(rebuilt) = Rebuilt::between(service, name, local, &witnessed) {
             return Ok(Some(rebuilt));
@@ -111,6 +116,21 @@ impl Docker {
         let Some(deployed) = &rebuilt.replaced_id else { return Ok(None) };
         Ok(self.local_image(deployed.as_str()).await?.map(|_| rebuilt))
     }
+}
+
+fn digest(text: &Value) -> Option<Digest> {
+    Digest::parse(text.as_str()?)
+}
+
+/// Returns a hash of an image's layers and configuration, and the digests of its manifests, which engines list since API 1.48.
+fn contents(image: &Value) -> Vec<Digest> {
+    let manifests = image["Manifests"].as_array().into_iter().flatten().filter(|manifest| manifest["Kind"] == "image");
+    let mut all: Vec<Digest> = manifests.filter_map(|manifest| digest(&manifest["ID"])).collect();
+    if image["RootFS"]["Layers"].is_array() {
+        let whole = serde_json::json!([image["RootFS"], image["Config"], image["Architecture"]]).to_string();
+        all.extend(Digest::parse(&format!("sha256:{}", hex(&Sha256::digest(whole)))));
+    }
+    all
 }
 
 /// The classic store gives a digest only to what was pulled or pushed. containerd's gives one to every image, and has builds and pulls

@@ -67,7 +67,9 @@ impl Docker {
     pub(crate) async fn list_nodes(&self) -> Result<ApiListing<Node>, DockerError> {
         let what = "reading the nodes";
         let body = self.get_bytes(what, "/nodes").await?;
-        listing(what, &body, |raw| json_decoder::node(raw, self.clock_offset()))
+        let nodes = listing(what, &body, |raw| json_decoder::node(raw, self.clock_offset()))?;
+        self.note_platforms(&nodes.items);
+        Ok(nodes)
     }
 
     /// Reads one service by id or name, without task counts.

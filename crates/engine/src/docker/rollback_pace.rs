@@ -70,7 +70,7 @@ impl ServiceRevision {
         service.policy.rollback = target.rollback.clone();
         let pace = Pace::toward(&service, target.orders(), PaceChoice::default())?;
         // The previous spec has the credentials from before the step.
-        Some(Pace { by: PaceMeans::EngineRollback, ..pace })
+        Some(if step.renews_login() { pace } else { Pace { by: PaceMeans::EngineRollback, ..pace } })
     }
 
     /// Builds the update that gives a step's image to so many tasks, and holds the others. A failure pauses it however late it comes.

@@ -23,7 +23,7 @@ pub(super) enum Confirmation {
 fn purpose_of(plan: &Plan) -> Option<Purpose> {
     match plan.kind {
         _ if plan.goes_back() || plan.is_hotfix() => Some(Purpose::Repair),
-        _ if plan.deploys_file() => Some(Purpose::Deploy),
+        _ if plan.deploys_file() || plan.refresh => Some(Purpose::Deploy),
         PlanKind::Redeploy => Some(Purpose::Restart),
         _ => None,
     }
@@ -77,11 +77,11 @@ impl ChangeRun {
         }
     }
 
-    /// If the operator has asked for that, fails the steps whose release is blamed for errors, before a deploy ends or does what is
+    /// In a refresh, or if the operator has asked for that, fails the steps whose release is blamed for errors, before a deploy ends or does what is
     /// never rolled back. Returns whether there were any.
     pub(super) async fn fail_erring_steps(&mut self, decision: &Decision) -> Result<bool, LeaseLost> {
         let is_due = self.relies_on_servers(decision) || matches!(decision, Decision::End(ChangeState::Done));
-        if !self.options.fails_on_errors || !is_due {
+        if !(self.options.fails_on_errors || self.record.plan.refresh) || !is_due {
             return Ok(false);
         }
         self.check_logs(Confirmation::Awaited).await;

@@ -312,8 +312,8 @@ impl<'a> Watch<'a> {
         if run.options.mode.asks {
             return None;
         }
-        // Nobody can be asked. An update is left in its present state; a rollback gives way to the other steps.
-        if is_forward && !was_failing {
+        // Nobody can be asked. An update is left in its present state, unless a refresh chose it; a rollback gives way to the other steps.
+        if is_forward && !was_failing && !run.record.plan.refresh {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         }
         self.given_up()

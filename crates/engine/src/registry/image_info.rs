@@ -38,10 +38,10 @@ impl RegistryClientInner {
                 Manifest::Index(index) => {
                     annotations.extend(index.annotations.clone());
                     let entry =
-                        index.chosen().ok_or_else(|| LookupError::Other("the index lists no image".to_owned()))?;
+                        index.chosen().ok_or_else(|| LookupError::Broken("its index has no image".to_owned()))?;
                     (manifest, platform) = (entry.digest.clone(), entry.platform.clone());
                     let below = self.manifest(image, &manifest, ManifestAnswer::NotAsked).await;
-                    current = below.map_err(|why| gone(why, "manifest", &manifest))?;
+                    current = below.map_err(|why| gone(why, &manifest))?;
                     continue;
                 }
                 Manifest::Other => {
@@ -55,7 +55,7 @@ impl RegistryClientInner {
                     "it has digests other than sha256, which cannot be verified".to_owned(),
                 ));
             };
-            let read = self.configuration(image, config).await.map_err(|why| gone(why, "configuration", config))?;
+            let read = self.configuration(image, config).await?;
             if layers.len() == read.diff_ids.len() {
                 for (layer, diff_id) in layers.iter_mut().zip(&read.diff_ids) {
                     layer.diff_id.clone_from(diff_id);
@@ -110,10 +110,10 @@ impl RegistryClientInner {
     }
 }
 
-/// Names a listed object that the registry does not have: the image cannot be pulled. Other errors stay as they are.
-fn gone(why: LookupError, what: &str, digest: &Digest) -> LookupError {
+/// Names a listed manifest that the registry does not have. Whether a node needs that one, the look-up of the image says.
+fn gone(why: LookupError, digest: &Digest) -> LookupError {
     match why {
-        LookupError::NotFound => LookupError::Other(format!("the registry does not have its {what} {digest}")),
+        LookupError::NotFound => LookupError::Other(format!("the registry does not have its manifest {digest}")),
         why => why,
     }
 }
@@ -278,15 +278,17 @@ mod tests {
         }
         let registry = store.fake().registry(CredentialStore::default());
         for (digest, cause) in [
-            (empty, "the index lists no image".to_owned()),
             (lost, format!("the registry does not have its manifest {}", sha(b"lost"))),
-            (bare, format!("the registry does not have its configuration {}", sha(b"no config"))),
             (odd, "it has digests other than sha256, which cannot be verified".to_owned()),
             (old, "its manifest has an unsupported type (neither OCI nor Docker schema 2)".to_owned()),
             (round, "more than 3 indexes are nested".to_owned()),
         ] {
             let why = registry.image_info(&image(&format!("reg.example/pg@{digest}"))).await.unwrap_err();
             assert_eq!(why, LookupError::Other(cause));
+        }
+        for (digest, lack) in [(empty, "its index has no image"), (bare, "its configuration is missing")] {
+            let why = registry.image_info(&image(&format!("reg.example/pg@{digest}"))).await.unwrap_err();
+            assert_eq!(why, LookupError::Broken(lack.to_owned()));
         }
         let why = registry.image_info(&image(&format!("reg.example/pg@{}", sha(b"nothing")))).await;
         assert_eq!(why, Err(LookupError::NotFound));

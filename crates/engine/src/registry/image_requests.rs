@@ -92,12 +92,8 @@ impl RegistryClientInner {
             Manifest::Image(single) => {
                 fact.size = single.size;
                 if let Some(config) = &single.config {
-                    match self.configuration(image, config).await {
-                        Ok(read) => fact.platforms = read.platform.clone().map(|platform| vec![platform]),
-                        // If the config is missing, the platform is unknown; the manifest is still valid.
-                        Err(LookupError::NotFound) => {}
-                        Err(why) => return Err(why),
-                    }
+                    fact.platforms =
+                        self.configuration(image, config).await?.platform.clone().map(|platform| vec![platform]);
                 }
             }
             Manifest::Other => return Err(manifest_parser::no_manifest(&kind)),
@@ -106,12 +102,12 @@ impl RegistryClientInner {
         Ok(fact)
     }
 
-    /// Returns the digest that a reference names, by a HEAD if the registry answers that in full.
+    /// Returns the digest that a reference names, by a HEAD if the registry answers that in full. Some answer every HEAD with 404.
     pub(super) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
         let head = self.head(image, &format!("manifests/{}", image.wanted())).await?;
         match (head.status, digest_header(&head)) {
             (StatusCode::OK, Some(digest)) => Ok(digest),
-            (StatusCode::NOT_FOUND | StatusCode::TOO_MANY_REQUESTS, _) => Err(refusal(head.status, &head.body)),
+            (StatusCode::TOO_MANY_REQUESTS, _) => Err(refusal(head.status, &head.body)),
             _ => Ok(self.learn(image).await?.digest),
         }
     }
@@ -433,7 +429,12 @@ impl RegistryClientInner {
             if let Some(stored) = stored.filter(ParsedImageConfig::is_complete) {
                 return Ok(Arc::new(stored));
             }
-            let body = self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await?;
+            let body = match self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await {
+                Err(LookupError::NotFound) => {
+                    return Err(LookupError::Broken("its configuration is missing".to_owned()));
+                }
+                body => body?,
+            };
             let config = image_config::read(&body);
             if let Ok(text) = serde_json::to_string(&config) {
                 self.disk.put(image, digest.as_str(), &text).await;

@@ -40,7 +40,7 @@ use std::time::Duration;
 use pinnace_core::image::registry::{
     Build, FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
 };
-use pinnace_core::reference::{Digest, ImageRef};
+use pinnace_core::reference::{Digest, ImageRef, Platform};
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
@@ -145,6 +145,22 @@ impl RegistryClient {
             Ok((digest, lock(&self.0.allowances).get(&image.host).copied()))
         };
         self.mirrored(image, ask).await
+    }
+
+    /// Returns those of these platforms whose images are missing below an index that was looked up. A clean-up of untagged
+    /// manifests deletes them, and leaves the index and its tag.
+    pub(crate) async fn lost_platforms(&self, image: &ImageRef, index: &Digest, needed: &[Platform]) -> Vec<Platform> {
+        let manifest = lock(&self.0.manifests).get(index).and_then(|cell| cell.get().cloned());
+        let Some(Manifest::Index(index)) = manifest.as_deref() else { return Vec::new() };
+        let mut lost = Vec::new();
+        for platform in needed {
+            let Some(entry) = index.images().find(|entry| entry.platform.as_ref() == Some(platform)) else { continue };
+            let Ok(part) = ImageRef::parse(&image.by_digest(&entry.digest)) else { continue };
+            if self.digest(&part).await == Err(LookupError::NotFound) {
+                lost.push(platform.clone());
+            }
+        }
+        lost
     }
 
     /// Reads the build of one of many images. That of a digest or of a commit's tag is read only once on this machine.
@@ -302,7 +318,7 @@ impl RegistryClientInner {
         asking: impl Future<Output = Result<T, LookupError>>,
     ) -> Result<T, LookupError> {
         let limits = &self.policy.limits;
-        timeout(limits.call, asking).await.unwrap_or_else(|_| {
+        self.credentials.timeout_beside_helpers(limits.call, asking).await.unwrap_or_else(|_| {
             let seconds = limits.call.as_secs();
             Err(LookupError::Unreachable(format!("{host} did not answer in full within {seconds} s")))
         })

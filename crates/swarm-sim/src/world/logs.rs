@@ -56,6 +56,11 @@ impl World {
                 let first = count.saturating_sub(most).max(from.saturating_sub(began) / every).saturating_sub(1);
                 lines.extend((first..count).map(|nth| line(began + (nth + 1) * every, 1, format!("line {nth}"))));
             }
+            Behaviour::Erring => {
+                let seconds = (1..=ended.saturating_sub(began) / SECOND).rev().take(most).collect::<Vec<_>>();
+                let error = |nth: &Nanos| line(began + nth * SECOND, 2, "ERROR KeyError: 'tax'".to_owned());
+                lines.extend(seconds.iter().rev().map(error));
+            }
             Behaviour::LongLines(length) => {
                 let text = format!("{}end", "x".repeat(length.saturating_sub(3)));
                 let times = (1..=ended.saturating_sub(began) / (10 * SECOND)).map(|nth| began + nth * 10 * SECOND);

@@ -104,7 +104,9 @@ impl World {
         let own = self.nodes.get(&node).map(|node| node.architecture.clone()).unwrap_or_default();
         let looked = self.look(&named, task.spec.auth.as_deref());
         let error = self.pull_error(&named, looked.as_ref().err()).unwrap_or(no_image);
-        let found = looked.ok().filter(|manifest| manifest.behaviour != Behaviour::NoLayer).filter(|manifest| {
+        let is_whole =
+            |manifest: &&Manifest| manifest.behaviour != Behaviour::NoLayer && !self.lacks_part(&named, manifest, &own);
+        let found = looked.ok().filter(is_whole).filter(|manifest| {
             // The platform of a single manifest is not checked; an index must list the node's platform.
             manifest.platforms.as_ref().is_some_and(|platforms| platforms.len() == 1 && manifest.runs_on.len() == 1)
                 && !manifest.media_type.contains("index")
@@ -123,6 +125,19 @@ impl World {
             (None, Some(held)) => Ok(held),
             (None, None) => Err(error),
         }
+    }
+
+    /// Returns whether an index lists an image for an architecture that its repository no longer has.
+    fn lacks_part(&self, named: &ImageReference, manifest: &Manifest, architecture: &str) -> bool {
+        let repository =
+            self.registries.get(&named.host).and_then(|registry| registry.repositories.get(&named.repository));
+        let index: Value = serde_json::from_slice(&manifest.body).unwrap_or_default();
+        index["manifests"].as_array().into_iter().flatten().any(|entry| {
+            let platform = format!("linux/{}", entry["platform"]["architecture"].as_str().unwrap_or_default());
+            let digest = entry["digest"].as_str().unwrap_or_default();
+            runs(architecture, &platform)
+                && repository.is_some_and(|repository| !repository.manifests.contains_key(digest))
+        })
     }
 
     /// Returns the pull's own error, if this release puts it into the task: from 29.7 always, in 29.6 that of a refused login.

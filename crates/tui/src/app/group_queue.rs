@@ -1,10 +1,6 @@
-//! The changes of one action on several groups, one after another: the next begins only after the one before ended well.
-//! The groups may be of different clusters. They wait in this console alone; without it, the rest is not applied.
-//!
-//! Each group has a change of its own, because a change is an entry in one swarm's journal: it has one owner and one way back, and no
-//! cluster depends on another one.
+//! Takes the plans of one action through their [`Queue`], in one cluster or in several. They wait in this console alone.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace_core::admission::{Admitted, Freshness};
@@ -12,7 +8,9 @@ use pinnace_core::change::{ChangeState, ExecutionPolicy, Progress, Question, def
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{Plan, Target};
-use pinnace_core::swarm::GroupKey;
+use pinnace_core::planner::plan;
+use pinnace_core::queue::{Entry, Fate, Queue};
+use pinnace_core::report::outcome::Verdict;
 use pinnace_core::world::ConnectionState;
 
 use crate::app::State;
@@ -25,106 +23,171 @@ use crate::screens::change::{ChangeScreenState, shown};
 use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::admitted;
 
-/// The groups of one action that are changed one after another.
 #[derive(Clone, Debug)]
 pub struct GroupQueue {
-    /// The cluster of the group whose change runs.
-    cluster: ClusterId,
-    /// The group whose change runs, and the id of its plan.
-    current: (GroupKey, String),
-    /// The number of groups whose changes began.
-    begun: usize,
-    /// The plans of the groups that wait.
-    pub waiting: VecDeque<PlanState>,
-    /// The plans of all groups, for the table of each change.
-    batch: Arc<[(ClusterId, Plan)]>,
+    queue: Queue,
+    /// The screen of each plan of the queue, with what the operator has agreed to.
+    screens: Vec<PlanState>,
+    /// The place of the plan that began last.
+    current: usize,
+    /// The plans that were on the screen, for the table of each change.
+    batch: Vec<(ClusterId, Plan)>,
     /// Set once the operator stopped the change that runs.
     is_stopped: bool,
 }
 
-/// The next step of a queue.
-enum QueueStep {
-    /// The change runs, or the next plan is compared with the swarm.
-    Wait,
-    /// The next plan can be applied.
-    Begin(Admitted),
-    /// All groups are changed.
-    End,
-    /// The rest is not applied, for this reason.
-    GiveUp(String),
-}
-
 impl GroupQueue {
-    /// Names the groups that wait.
-    fn names(&self, state: &State) -> String {
-        self.waiting
-            .iter()
-            .map(|plan| state.model.name_of(plan.cluster, plan.goal.group()))
-            .collect::<Vec<_>>()
-            .join(", ")
+    fn waiting(&self) -> impl Iterator<Item = &Entry> {
+        self.queue.entries().iter().filter(|entry| entry.fate == Fate::Waits)
     }
 
     fn is_current(&self, change: &LocalChange) -> bool {
-        change.plan.group == self.current.0 && change.plan.id == self.current.1
+        let plan = &self.queue.entries()[self.current].plan;
+        change.plan.group == plan.group && change.plan.id == plan.id
     }
 
-    fn step(&mut self, state: &State) -> QueueStep {
-        let one = &state.model.clusters[self.cluster];
-        let name = state.model.name_of(self.cluster, &self.current.0);
-        let Some(change) = one.local_changes.iter().rev().find(|change| self.is_current(change)) else {
-            return QueueStep::GiveUp(format!("the change of {name} is not known any more"));
+    /// Notes the end of the change that runs; returns whether none does any more.
+    fn note_end(&mut self, model: &Model) -> bool {
+        let Some(at) = self.queue.running() else { return true };
+        let name = self.queue.entries()[at].name();
+        let changes = &model.clusters[self.screens[at].cluster].local_changes;
+        let Some(change) = changes.iter().rev().find(|change| self.is_current(change)) else {
+            self.queue.refuse(at, "it is not known any more".to_owned());
+            return true;
         };
-        match (&change.stage, &change.progress.ended) {
-            (ChangeStage::Refused { why, .. }, _) => {
-                return QueueStep::GiveUp(format!("the change of {name} did not start: {why}"));
+        match &change.stage {
+            ChangeStage::Refused { why, .. } => self.queue.refuse(at, why.clone()),
+            ChangeStage::Over { .. } => {
+                self.queue.end(at, &change.progress, change.progress.ended.as_ref().map(|(state, _)| *state));
             }
-            (ChangeStage::Over { .. }, Some((ChangeState::Done, _))) => {}
-            (ChangeStage::Over { .. }, Some((outcome, _))) => {
-                return QueueStep::GiveUp(format!("the change of {name} ended: {}", outcome.label()));
-            }
-            (ChangeStage::Over { .. }, None) => {
-                return QueueStep::GiveUp(format!("the change of {name} is unfinished"));
-            }
-            (stage, _) => {
+            stage => {
                 self.is_stopped |= matches!(stage, ChangeStage::Running { stop, .. } if *stop != StopRequest::No);
-                return QueueStep::Wait;
+                return false;
             }
         }
-        let Some(next) = self.waiting.front_mut() else { return QueueStep::End };
         if self.is_stopped {
-            return QueueStep::GiveUp(format!("you stopped after {name}"));
+            self.queue.stop(format!("you stopped after {name}"));
+        } else if self.screens[at].stepping == PauseMode::On {
+            self.queue.stop(format!("paused after {name}, as you chose for each step"));
         }
-        if next.stepping == PauseMode::On {
-            return QueueStep::GiveUp(format!("paused after {name}, as you chose for each step"));
+        true
+    }
+
+    /// Compares a plan with the swarm at its turn; `None` until that can be told.
+    fn admit(&mut self, at: usize, model: &Model) -> Option<Result<Admitted, String>> {
+        let screen = &mut self.screens[at];
+        let one = &model.clusters[screen.cluster];
+        // An earlier update of its group has to be in the journal as it is read here.
+        let is_own =
+            |change: &&LocalChange| change.plan.group == *screen.goal.group() && change.progress.ended.is_some();
+        let ended = one.local_changes.iter().rfind(is_own).filter(|_| one.world.link == ConnectionState::Live);
+        let is_behind = ended.is_some_and(|change| {
+            let newest = one.world.history(screen.goal.group()).newest().map(|entry| &entry.ticket);
+            newest.is_none_or(|ticket| (ticket.seq, ticket.labels.state.is_terminal()) < (change.plan.parent + 1, true))
+        });
+        if is_behind || one.world.link == ConnectionState::Connecting {
+            return None;
         }
-        let one = &state.model.clusters[next.cluster];
-        next.look(one, state.model.now);
-        if next.fresh == Freshness::Checking || one.world.link == ConnectionState::Connecting {
-            return QueueStep::Wait;
+        let again = plan(&screen.goal, &screen.options, &one.world, &one.facts, model.now);
+        screen.second.clone_from(&again.wants);
+        screen.fresh = self.queue.freshness(at, &again, &one.world);
+        match &screen.fresh {
+            Freshness::Checking => return None,
+            Freshness::Stale(why) if again.plan.refresh => return Some(Err(why.clone())),
+            Freshness::UpToDate if again.plan.refresh => screen.shown = again,
+            _ => {}
         }
-        admitted(&state.model, next).map_or_else(QueueStep::GiveUp, QueueStep::Begin)
+        Some(admitted(model, screen))
+    }
+
+    /// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
+    fn apply(&mut self, at: usize, state: &mut State, admitted: Admitted, effects: &mut Vec<Effect>) -> OpenScreen {
+        let screen = &self.screens[at];
+        let (cluster, plan) = (screen.cluster, screen.shown.plan.clone());
+        let was_shown =
+            |(own, shown): &(ClusterId, Plan)| *own == cluster && shown.id == self.queue.entries()[at].plan.id;
+        let place = self.batch.iter().position(was_shown).unwrap_or(0);
+        if let Some((_, shown)) = self.batch.get_mut(place) {
+            shown.clone_from(&plan);
+        }
+        self.queue.begin(at, plan.clone());
+        self.current = at;
+
+        let mode = ExecutionPolicy { step: screen.stepping == PauseMode::On, ..default_policy(&plan.group, true) };
+        let progress = Progress::new(plan.steps.len());
+        let keeps_draft = !state.screens.iter().any(|screen| matches!(screen, OpenScreen::Pins(_)));
+        let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::Claiming, progress, state.model.now);
+        state.model.clusters[cluster].begin(LocalChange { keeps_draft, ..local });
+        let marks = &mut state.fleet.list_mut(cluster, state.model.active).marks;
+        for unit in &plan.steps {
+            match unit.target() {
+                Target::Service(id) => drop(marks.services.remove(id)),
+                Target::Node(id) => drop(marks.nodes.remove(id)),
+                Target::Nothing => {}
+            }
+        }
+        effects.push(Effect::Execute { cluster, admitted, mode });
+        let screen = ChangeScreenState::new(cluster, plan.group, ChangeKey::Plan(plan.id));
+        OpenScreen::Change(ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen })
+    }
+
+    /// Says how the queue has ended. The next key removes the message, so the last change keeps what it must not stand for.
+    fn report(&self, model: &mut Model) {
+        let entries = self.queue.entries();
+        let (severity, text, hint, lines) = if entries[0].plan.refresh {
+            let severity = if self.queue.verdict() == Verdict::Done { Severity::Info } else { Severity::Warning };
+            let troubled = entries.iter().filter(|entry| !entry.describe().is_empty());
+            let mut lines: Vec<_> =
+                troubled.map(|entry| (Severity::Warning, format!("{}: {}", entry.name(), entry.describe()))).collect();
+            lines.insert(0, (severity, format!("Refresh: {}.", self.queue.summary())));
+            (severity, format!("refresh: {}", self.queue.summary()), "", lines)
+        } else if let Some(why) = self.queue.why_stopped() {
+            let left: Vec<String> = entries[self.current + 1..].iter().map(Entry::name).collect();
+            // The reason must not be out of sight behind many names.
+            let names = if left.len() > 2 {
+                format!("{} and {} more groups", left[0], left.len() - 1)
+            } else {
+                left.join(", ")
+            };
+            let hint = "plan them again: their services are still marked, unless you cleared the marks";
+            let line = (Severity::Warning, format!("Not applied to {names}: {why}."));
+            (Severity::Warning, format!("not applied to {names}: {why}"), hint, vec![line])
+        } else if self.is_all_done(model) {
+            (Severity::Info, format!("the changes of all {} groups succeeded", entries.len()), "", Vec::new())
+        } else {
+            return;
+        };
+        model.say(severity, text, hint);
+        let mut changes = model.clusters[self.screens[self.current].cluster].local_changes.iter_mut().rev();
+        if let Some(change) = changes.find(|change| self.is_current(change)) {
+            change.queue_end = lines;
+        }
+    }
+
+    /// Each earlier change is done, or the queue would have stopped.
+    fn is_all_done(&self, model: &Model) -> bool {
+        let mut changes = model.clusters[self.screens[self.current].cluster].local_changes.iter().rev();
+        let last = changes.find(|change| self.is_current(change)).and_then(|change| change.progress.ended.as_ref());
+        last.is_some_and(|(state, _)| *state == ChangeState::Done)
     }
 }
 
 /// Applies the plans: the first now, the others one after another.
 pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) {
-    let batch: Arc<[_]> =
+    let batch =
         screen.each().filter(|_| screen.has_others()).map(|plan| (plan.cluster, plan.shown.plan.clone())).collect();
-    let mut plans = screen.into_applied();
-    let Some(first) = plans.pop_front() else { return };
-    let admitted = match admitted(&state.model, &first) {
+    let screens = screen.into_applied();
+    let Some(first) = screens.first() else { return };
+    let admitted = match admitted(&state.model, first) {
         Ok(admitted) => admitted,
         Err(why) => return state.model.say(Severity::Warning, format!("not applied: {why}"), ""),
     };
-    let queue = GroupQueue {
-        cluster: first.cluster,
-        current: id_of(&first),
-        begun: 1,
-        waiting: plans,
-        batch,
-        is_stopped: false,
-    };
-    let screen = apply(state, first, admitted, &queue, effects);
+    let mut queue = Queue::default();
+    for screen in &screens {
+        queue.push(state.model.name_of(screen.cluster, screen.goal.group()), screen.shown.plan.clone());
+    }
+    let mut queue = GroupQueue { queue, screens, current: 0, batch, is_stopped: false };
+    let screen = queue.apply(0, state, admitted, effects);
     // The way back from the new change leads past the ended one that it came from.
     let is_left = |screen: &OpenScreen| match screen {
         OpenScreen::Plan(_) | OpenScreen::Pins(_) | OpenScreen::Outdated(_) | OpenScreen::Chooser(_) => true,
@@ -135,95 +198,50 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
     let mut left = left.into_iter();
     state.screens.retain(|_| !left.next().unwrap_or_default());
     state.push(screen);
-    if !queue.waiting.is_empty() {
+    if queue.screens.len() > 1 {
         state.queues.push(queue);
     }
 }
 
-fn id_of(plan: &PlanState) -> (GroupKey, String) {
-    (plan.shown.plan.group.clone(), plan.shown.plan.id.clone())
-}
-
-/// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
-fn apply(
-    state: &mut State,
-    screen: PlanState,
-    admitted: Admitted,
-    queue: &GroupQueue,
-    effects: &mut Vec<Effect>,
-) -> OpenScreen {
-    let (cluster, plan) = (screen.cluster, screen.shown.plan);
-    let mode = ExecutionPolicy { step: screen.stepping == PauseMode::On, ..default_policy(&plan.group, true) };
-    let progress = Progress::new(plan.steps.len());
-    let keeps_draft = !state.screens.iter().any(|screen| matches!(screen, OpenScreen::Pins(_)));
-    let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::Claiming, progress, state.model.now);
-    state.model.clusters[cluster].begin(LocalChange { keeps_draft, ..local });
-    let marks = &mut state.fleet.list_mut(cluster, state.model.active).marks;
-    for unit in &plan.steps {
-        match unit.target() {
-            Target::Service(id) => drop(marks.services.remove(id)),
-            Target::Node(id) => drop(marks.nodes.remove(id)),
-            Target::Nothing => {}
-        }
-    }
-    let (group, id) = (plan.group.clone(), ChangeKey::Plan(plan.id.clone()));
-    effects.push(Effect::Execute { cluster, admitted, mode });
-    OpenScreen::Change(ChangeScreenState { batch: queue.batch.clone(), ..ChangeScreenState::new(cluster, group, id) })
-}
-
-/// Begins the changes of the groups whose turn has come.
+/// Begins the changes whose turn has come.
 pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
-    for mut queue in std::mem::take(&mut state.queues) {
-        match queue.step(state) {
-            QueueStep::Wait => state.queues.push(queue),
-            QueueStep::End => {
-                state.model.say(Severity::Info, format!("the changes of all {} groups succeeded", queue.begun), "");
-            }
-            QueueStep::GiveUp(why) if queue.waiting.is_empty() => drop(why),
-            QueueStep::GiveUp(why) => {
-                let hint = "plan them again: their services are still marked, unless you cleared the marks";
-                // The reason must not be out of sight behind many names.
-                let names = match queue.waiting.front().filter(|_| queue.waiting.len() > 2) {
-                    Some(next) => {
-                        let name = state.model.name_of(next.cluster, next.goal.group());
-                        format!("{name} and {} more groups", queue.waiting.len() - 1)
+    'queues: for mut queue in std::mem::take(&mut state.queues) {
+        while queue.note_end(&state.model) {
+            let Some(at) = queue.queue.next_turn() else {
+                queue.report(&mut state.model);
+                continue 'queues;
+            };
+            match queue.admit(at, &state.model) {
+                None => break,
+                Some(Err(why)) => queue.queue.refuse(at, why),
+                Some(Ok(admitted)) => {
+                    let before = &queue.screens[queue.current];
+                    let (cluster, group) = (before.cluster, before.goal.group().clone());
+                    let screen = queue.apply(at, state, admitted, effects);
+                    // Who watches the changes sees the next one; who left them stays where he is.
+                    let is_watched = |top: &&mut OpenScreen| matches!(top, OpenScreen::Change(top) if top.cluster == cluster && top.group == group);
+                    if let Some(top) = state.screens.last_mut().filter(is_watched) {
+                        *top = screen;
                     }
-                    None => queue.names(state),
-                };
-                state.model.say(Severity::Warning, format!("not applied to {names}: {why}"), hint);
-                // The next key removes that message, and the outcome of the last change must not stand for all.
-                let mut changes = state.model.clusters[queue.cluster].local_changes.iter_mut().rev();
-                if let Some(change) = changes.find(|change| queue.is_current(change)) {
-                    change.not_applied = Some(format!("{names}: {why}"));
                 }
-            }
-            QueueStep::Begin(admitted) => {
-                let Some(next) = queue.waiting.pop_front() else { continue };
-                let (cluster, (group, _)) = (queue.cluster, std::mem::replace(&mut queue.current, id_of(&next)));
-                (queue.cluster, queue.begun) = (next.cluster, queue.begun + 1);
-                let screen = apply(state, next, admitted, &queue, effects);
-                // Who watches the changes sees the next one; who left them stays where he is.
-                let is_watched = |top: &&mut OpenScreen| matches!(top, OpenScreen::Change(top) if top.cluster == cluster && top.group == group);
-                if let Some(top) = state.screens.last_mut().filter(is_watched) {
-                    *top = screen;
-                }
-                state.queues.push(queue);
             }
         }
+        state.queues.push(queue);
     }
 }
 
-/// Returns the queries to a cluster that must be answered before the next group's turn.
+/// Returns the queries to a cluster that must be answered before the next plan's turn.
 pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    let next = state.queues.iter().filter_map(|queue| queue.waiting.front());
+    let next = state.queues.iter().filter_map(|queue| Some(&queue.screens[queue.queue.next_turn()?]));
     next.filter(|plan| plan.cluster == cluster).flat_map(|plan| plan.queries().clone()).collect()
 }
 
-/// Describes the groups that would not be changed if the console ended now; `None` without any.
+/// Describes the plans that would not be applied if the console ended now; `None` without any.
 pub(super) fn left_by_quitting(state: &State) -> Option<String> {
-    let waiting = state.queues.iter().filter(|queue| !queue.waiting.is_empty());
-    let names: Vec<String> = waiting.map(|queue| queue.names(state)).collect();
-    (!names.is_empty()).then(|| format!("The plans of other groups would not be applied: {}.", names.join(", ")))
+    let waiting: Vec<&Entry> = state.queues.iter().flat_map(GroupQueue::waiting).collect();
+    let what = if waiting.first()?.plan.refresh { "The other updates" } else { "The plans of other groups" };
+    let names: Vec<String> = waiting.into_iter().map(Entry::name).collect();
+    Some(format!("{what} would not be applied: {}.", names.join(", ")))
 }
 
 /// Returns the lines of the question before quitting, after the one about the running change.

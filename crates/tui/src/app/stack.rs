@@ -191,7 +191,7 @@ pub(super) fn set_pin(state: &mut State, target: &PinTarget, image: &str, effect
     leave(state, effects);
     match state.screens.last_mut() {
         Some(OpenScreen::Pins(pins)) => pins.set_pin(&state.model, target, image),
-        Some(OpenScreen::Outdated(outdated)) => outdated.table.set_pin(&state.model, target, image),
+        Some(OpenScreen::Outdated(outdated)) => outdated.set_pin(&state.model, target, image),
         _ => {}
     }
 }

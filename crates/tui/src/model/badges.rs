@@ -1,7 +1,7 @@
 //! The badges beside the images of services, and what they mean.
 
 use pinnace_core::history::returned;
-use pinnace_core::image::registry::{Fact, Facts, LookupError, ResolvedImage};
+use pinnace_core::image::registry::{Fact, Facts, ResolvedImage};
 use pinnace_core::planner::check::running_image_checks;
 use pinnace_core::reference::{Digest, digest_of};
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
@@ -130,18 +130,18 @@ pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
         (Some(digest), Fact::Known { value: ResolvedImage { digest: now, .. }, .. }) if *now != digest => {
             marks.push(Badge::TagMoved);
         }
-        (None, Fact::Failed { why: LookupError::NotFound, .. }) => marks.push(Badge::Gone),
-        (Some(_), Fact::Failed { why: LookupError::NotFound, .. }) => {
+        (None, Fact::Failed { why, .. }) if why.is_missing() => marks.push(Badge::Gone),
+        (Some(_), Fact::Failed { why, .. }) if why.is_missing() => {
             // A removed tag does not mean that its image is gone: the digest decides.
             match facts.image(image) {
-                Fact::Failed { why: LookupError::NotFound, .. } => marks.push(Badge::Gone),
+                Fact::Failed { why, .. } if why.is_missing() => marks.push(Badge::Gone),
                 Fact::Known { .. } => marks.push(Badge::TagRemoved),
                 _ => {}
             }
         }
         _ => {}
     }
-    if running_image_checks::base_is_old(image, facts) {
+    if running_image_checks::old_base(image, facts).is_some() {
         marks.push(Badge::BaseOld);
     }
     if digest_of(image).is_none() && Digest::parse(image).is_none() {

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, ChangeEvent, ChangeState, Progress};
+use pinnace_core::finding::Severity;
 use pinnace_core::journal::{ChangeEntry, OwnerState, STILL, operator_name};
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
@@ -29,8 +30,8 @@ pub struct LocalChange {
     pub keeps_draft: bool,
     /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
     pub troubled_before: Option<BTreeSet<ServiceId>>,
-    /// The groups that were to follow this change and did not, with the reason.
-    pub not_applied: Option<String>,
+    /// What became of the other plans of its queue, if it was the last to begin.
+    pub queue_end: Vec<(Severity, String)>,
 }
 
 impl LocalChange {
@@ -44,7 +45,7 @@ impl LocalChange {
             reached: 0,
             keeps_draft: false,
             troubled_before: None,
-            not_applied: None,
+            queue_end: Vec::new(),
         }
     }
 

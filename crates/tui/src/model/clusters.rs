@@ -135,6 +135,8 @@ pub struct ClusterState {
     pub own_guard: Option<WriteProtection>,
     /// True if the changes are journaled on this machine, and not in the swarm.
     pub has_local_journal: bool,
+    /// The `sudo` with which the console was started.
+    pub sudo: Option<String>,
     /// The changes that this console carries out or carried out, newest last.
     pub local_changes: Vec<LocalChange>,
     /// The logs that were read of tasks that failed in changes.
@@ -189,6 +191,7 @@ impl ClusterState {
             guard: WriteProtection::None,
             own_guard: None,
             has_local_journal: false,
+            sudo: None,
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
             ailing: std::collections::BTreeSet::new(),

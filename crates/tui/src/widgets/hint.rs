@@ -35,6 +35,8 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         Command::Scale(..) => Action::SetReplicas,
         Command::Plan(..) => Action::Pins,
         Command::FinishUpdate(_) => Action::FinishUpdate,
+        // A login of the console is known to no shell. With the new one, Docker starts the missing tasks again.
+        Command::Redeploy(_, flags) if flags.contains(&Flag::SendCredentials) => Action::SendLogin,
         Command::Redeploy(_, flags) if flags.is_empty() => Action::Redeploy,
         Command::PauseNode(_) | Command::ActivateNode(_) | Command::DemoteNode(_) | Command::LabelNode(..) => {
             Action::NodeActions
@@ -146,6 +148,7 @@ impl Model {
         if cluster.has_local_journal {
             invocation.use_local_journal();
         }
+        invocation.sudo.clone_from(&cluster.sudo);
         invocation
     }
 

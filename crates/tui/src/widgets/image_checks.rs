@@ -114,6 +114,7 @@ impl CheckedImage<'_> {
         let of_finding = |finding: &&Finding| Check::of_finding(model, finding, fact.and_then(Fact::failed));
         let mut checks: Vec<Check> = risks.iter().map(of_finding).collect();
         match image.zip(fact) {
+            Some(_) if risks.iter().any(|finding| finding.is(Code::Broken)) => {}
             Some((image, Fact::Known { value, .. })) => {
                 checks.extend(self.older(&image));
                 checks.extend(self.passed(model, &image, value));

@@ -4,6 +4,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::history::describe;
 use pinnace_core::plan::{Impact, Plan, PlannedPart, Rank, SpecEdit, Step, StepAction, Values, other_changes};
 use pinnace_core::reference::image_at;
+use pinnace_core::refresh;
 use pinnace_core::swarm::databases::patroni::PlannedRole;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use pinnace_core::text::name_list::plural;
@@ -85,11 +86,15 @@ pub(crate) struct StepTable {
     rows: Vec<(Option<StepPlace>, Row)>,
     plans: usize,
     is_of_nodes: bool,
+    last_group: Option<(ClusterId, GroupKey)>,
 }
 
 impl StepTable {
-    /// Adds the heading of one of several groups.
+    /// Adds the heading of one of several groups. The updates of a refresh share that of theirs.
     pub(crate) fn add_group(&mut self, model: &Model, cluster: ClusterId, group: &GroupKey, note: StyledText) {
+        if self.last_group.replace((cluster, group.clone())) == self.last_group {
+            return;
+        }
         let name = styled(StyleRole::Title, model.name_of(cluster, group) + "  ");
         self.rows.push((None, Row::line([name, note].concat())));
     }
@@ -221,6 +226,10 @@ pub(crate) fn title(model: &Model, plans: &[&Plan], note: usize) -> String {
     let groups = plans.iter().filter(|plan| plan.active().next().is_some()).count();
     if steps == 0 {
         return format!("Plans of {} groups", plans.len());
+    }
+    if plans.iter().all(|plan| plan.refresh) {
+        let updates: Vec<&Plan> = plans.iter().copied().filter(|plan| plan.active().next().is_some()).collect();
+        return format!("Refresh: {}", refresh::describe(&updates));
     }
     let verb = if plans.iter().all(|plan| plan.is_rollback()) { "Roll back" } else { "Change" };
     let order = if groups > 1 { format!(", {groups} groups one after another") } else { String::new() };

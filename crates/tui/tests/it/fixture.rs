@@ -382,6 +382,7 @@ pub fn change(
         accepts: Vec::new(),
         ends_hold: None,
         deploy: None,
+        refresh: false,
         concurrent: Vec::new(),
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),

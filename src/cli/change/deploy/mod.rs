@@ -2,7 +2,7 @@
 
 mod docker_errors;
 mod old_versions;
-mod unfinished;
+pub(super) mod unfinished;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

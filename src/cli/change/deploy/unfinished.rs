@@ -80,7 +80,11 @@ where
 }
 
 /// Waits while a change of the group runs, and returns it as it was last read.
-async fn wait_for_rest(session: &Session, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
+pub(in crate::cli::change) async fn wait_for_rest(
+    session: &Session,
+    world: &World,
+    group: &GroupKey,
+) -> Result<Option<ChangeTicket>, Failure> {
     let Some(mut ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { return Ok(None) };
     let what = format!("change {} by {}", ticket.name(), ticket.labels.by);
     let now = session.cluster.docker.clock().boottime();
@@ -99,7 +103,7 @@ pub(super) async fn would_give_way(session: &Session, world: &mut World, group: 
 }
 
 /// Reads the plan of the unfinished change.
-async fn plan_of(
+pub(in crate::cli::change) async fn plan_of(
     session: &Session,
     world: &mut World,
     group: &GroupKey,
@@ -147,13 +151,7 @@ impl Successor<'_> {
         let Some(plan) = &plan_of(session, world, group, &ticket).await? else { return Ok(Earlier::None) };
         let progress = &Progress::of_ticket(&ticket, plan.steps.len());
         let request = |order| Request::TakeOver { change: &ticket.change, plan, progress, order };
-        let rerun = Rerun {
-            silent_at: self
-                .rested
-                .as_ref()
-                .filter(|ticket| ticket.labels.question().is_none())
-                .map(|ticket| ticket.index),
-        };
+        let rerun = Rerun::after(self.rested.as_ref());
         let is_same_verb = plan.deploy.is_some() && plan.is_hotfix() == is_hotfix;
         if is_same_verb && self.asks_for_all(world, plan, progress) {
             session.out.remark(&format!("change {} is the same and has not ended; resuming it", ticket.name()));
@@ -229,7 +227,7 @@ fn is_removed_since(world: &World, step: &Step, state: StepState) -> bool {
 }
 
 /// Returns whether an operator has stopped a deploy on purpose, or it has stopped for a risk.
-fn needs_decision(ticket: &ChangeTicket, plan: &Plan, progress: &Progress) -> bool {
+pub(in crate::cli::change) fn needs_decision(ticket: &ChangeTicket, plan: &Plan, progress: &Progress) -> bool {
     let is_asked =
         ticket.labels.question().is_some_and(|open| open.concern.is_some() || open.question == Question::StepPause);
     // The canary of a probe waits for nobody.

@@ -102,7 +102,7 @@ fn a_credential_helper_that_hangs_is_given_up_and_named() {
     let said = program.run(&["check", &group.text, "--pins", file.to_str().unwrap(), "--json"]).exit(1);
     let found = told(&said.json());
     let text = format!("{found:?}");
-    assert!(text.contains("docker-credential-it-hangs") && text.contains("5 s"), "{text}");
+    assert!(text.contains("docker-credential-it-hangs") && text.contains("30 s"), "{text}");
     let pid = std::fs::read_to_string(pid).unwrap();
     assert!(!std::path::Path::new("/proc").join(pid.trim()).exists(), "it was killed");
     // Answers of another registry are not delayed.

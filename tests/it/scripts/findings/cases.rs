@@ -58,6 +58,15 @@ const IMAGES: &[Case] = &[
         fine: "image = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-custom-1'\n",
         ..CASE
     },
+    Case {
+        code: "image-broken",
+        group: "lone",
+        world: "[[image]]\nref = 'r.example:5000/ha/patroni-postgres:16.9-alpine'\nplatforms = ['linux/amd64', 'linux/arm64']\n\
+            [[tag]]\nref = 'r.example:5000/ha/patroni-postgres:part'\nof = 'r.example:5000/ha/patroni-postgres:16.9-alpine'\n\
+            platform = 'linux/amd64'\n[[gone]]\nref = 'r.example:5000/ha/patroni-postgres:part'\n",
+        pins: "image = 'r.example:5000/ha/patroni-postgres:16.9-alpine'\n",
+        ..ODD
+    },
     Case { code: "image-denied", world: "[[fault]]\nkind = 'registry'\nhost = 'odd.example'\nhow = 'denied'\n", ..ODD },
     Case {
         code: "registry-unreachable",

@@ -52,6 +52,21 @@ async fn outdated_and_where() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn refresh() {
+    let more = [("search", "exit-after:2:1", ""), ("mail", "sleep", "'pinnace.min-age' = '3d'"), ("proxy", "sleep", "")].map(|(name, behaviour, labels)| {
+        let image = format!("{}/example-labs/commerce/{name}", crate::scripts::HUB);
+        format!(
+            "[[image]]\nref = '{image}:5.2.0'\ncreated = '30d ago'\n[[image]]\nref = '{image}:5.2.1'\ncreated = '1d ago'\nbehaviour = '{behaviour}'\n\
+             [[service]]\nname = 'edge_{name}'\nstack = 'edge'\nimage = '{image}:5.2.0'\npinned = true\nreplicas = 2\nlabels = {{ {labels} }}\n"
+        )
+    });
+    let mut terminal = Terminal::on(&(super::scenario() + &more.concat()));
+    terminal.run("refresh", 1).await;
+    terminal.pipe("refresh edge", 0).await;
+    insta::assert_snapshot!(terminal.shown);
+}
+
+#[tokio::test(start_paused = true)]
 async fn inspect() {
     let mut terminal = Terminal::calm();
     let build = short_commit(3);

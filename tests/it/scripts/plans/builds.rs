@@ -190,20 +190,20 @@ async fn an_update_takes_no_other_commit() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn dates_are_read_up_to_a_limit_and_the_rest_on_request() {
-    let swarm = Swarm::of(&commits(260));
-    let (operator, requests) = RegistryRequests::of(&swarm);
-    let said = operator.run(&["outdated"]).await.exit(0);
-    assert!(said.out.contains("newest of 3") && !said.out.contains("1 up to date"), "{}", said.out);
-    assert!((30..=32).contains(&requests.take_pulls()));
-    assert_eq!(outdated(&operator, &["--details"]).await["offers"][0]["image"], format!("{HUB}/api:{}", commit(260)));
+async fn all_dates_are_read_and_a_sample_is_no_offer() {
+    let operator = Swarm::of(&commits(260)).at("node-1");
+    assert_eq!(outdated(&operator, &[]).await["offers"][0]["image"], format!("{HUB}/api:{}", commit(260)));
+
+    let (operator, requests) = RegistryRequests::of(&Swarm::of(&commits(1100)));
+    let row = outdated(&operator, &[]).await;
+    assert!(row["offers"][0].is_null() && row["unknown"].as_str().unwrap().contains("read, out of 1100"), "{row}");
+    assert!((1000..=1002).contains(&requests.take_pulls()));
 
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the way to the other dates", 60, |text| text.contains("of 260 commits have no date yet: ctrl-r reads"))
-        .await;
+    desk.wait("the way to the other dates", 60, |text| text.contains("commits have no date yet: ctrl-r reads")).await;
     desk.press("ctrl-r");
-    desk.wait("all dates", 60, |text| !text.contains("no date yet") && text.contains(&short(260))).await;
+    desk.wait("all dates", 60, |text| !text.contains("no date yet") && text.contains(&short(1100))).await;
     desk.press("esc");
     requests.take();
     desk.press("I");
@@ -226,7 +226,7 @@ async fn a_registry_that_counts_pulls_is_asked_only_for_the_rows_in_sight() {
 
 #[tokio::test(start_paused = true)]
 async fn a_429_ends_the_reading() {
-    let swarm = Swarm::of(&commits(260));
+    let swarm = Swarm::of(&commits(1100));
     let (operator, requests) = RegistryRequests::of(&swarm);
     let mut desk = console(&operator).await;
     desk.press("I");

@@ -7,6 +7,7 @@ mod databases;
 mod gate;
 mod left_out;
 mod other_edits;
+mod outdated;
 mod permanent;
 mod plan_options;
 mod refresh;

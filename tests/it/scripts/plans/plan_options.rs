@@ -29,6 +29,9 @@ ref = "p.example:5000/app:1"
 [[image]]
 ref = "p.example:5000/app:2"
 [[image]]
+ref = "p.example:5000/app:bad"
+behaviour = "exit:1"
+[[image]]
 ref = "r.example:5000/app:slow"
 behaviour = "healthy-after:4"
 [[service]]
@@ -83,6 +86,15 @@ async fn kept_credentials_fail_where_there_are_none_and_sending_mends_it() {
         (sent(&other), done.json()["plan"]["units"][0]["credentials"].clone()),
         (vec!["spec".to_owned()], json!("stored"))
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_renewed_login_survives_a_failed_pin() {
+    let private = "[[service]]\nname = 'api'\nimage = 'p.example:5000/app:1'\npinned = true\n";
+    let swarm = Swarm::of(&format!("{PRIVATE}{private}"));
+    let operator = logged_in(&swarm).await;
+    operator.run(&["apply", "api", "--pin", "bad", "--send-credentials", "--ack"]).await.exit(1);
+    assert_eq!(sent(&operator), ["spec, sent", "spec"]);
 }
 
 #[tokio::test(start_paused = true)]

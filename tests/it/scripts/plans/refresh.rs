@@ -1,179 +1,313 @@
-//! What is outdated, `--update`, `keep`, and the gate for a stack file. `changes/stack_files.rs` has a real deploy.
+//! `pinnace refresh`, and its plan in the console. `changes/refresh.rs` has it on real engines.
 
 use std::fmt::Write as _;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::registry_requests::RegistryRequests;
-use crate::scripts::databases::{nodes_and_registry, says};
+use crate::scripts::databases::{nodes_and_registry, pass, says};
 use crate::scripts::keys::Desk;
 use crate::scripts::{HUB, Operator, Swarm, down};
+use crate::support::proxy::Act;
 
-fn shop() -> Swarm {
-    let mut text = nodes_and_registry(3);
-    let tags = "api:1.6.0 api:1.6.1 api:1.6.2 api:1.6.3-rc1 api:1.6.4-debug api:1.7.0 api:2.0.0 web:stable mysql:8.0.40 mysql:8.0.41 mysql:8.4.6";
-    for image in tags.split(' ') {
-        let _ = writeln!(text, "[[image]]\nref = '{HUB}/{image}'\ncreated = '20d ago'");
+/// A scenario in which each repository has a 1.0.0 that services run.
+#[derive(Clone)]
+struct Fleet {
+    text: String,
+    services: Vec<String>,
+}
+
+impl Fleet {
+    fn new() -> Self {
+        Self { text: nodes_and_registry(3), services: Vec::new() }
     }
-    let _ = writeln!(text, "[[image]]\nref = '{HUB}/api:1.99.0'\ncreated = '900d ago'");
-    let _ = writeln!(text, "[[image]]\nref = '{HUB}/web:stable'\nsalt = 'new'\nlater = true\ncreated = '1d ago'");
-    for (name, image) in [("api", "api:1.6.0"), ("jobs", "api:1.6.0"), ("web", "web:stable"), ("db", "mysql:8.0.40")] {
-        let _ =
-            writeln!(text, "[[service]]\nname = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/{image}'\npinned = true");
-        if name == "db" {
-            text.push_str("labels = { 'pinnace.data' = 'disposable' }\n");
+
+    fn image(mut self, name: &str, age: &str, more: &str) -> Self {
+        writeln!(self.text, "[[image]]\nref = '{HUB}/{name}'\ncreated = '{age} ago'\nsalt = '{name}'\n{more}").unwrap();
+        self
+    }
+
+    /// Adds a repository with a patch that is ten days old.
+    fn app(self, name: &str, patch: &str) -> Self {
+        self.image(&format!("{name}:1.0.0"), "30d", "").image(&format!("{name}:1.0.1"), "10d", patch)
+    }
+
+    fn service(mut self, name: &str, app: &str, more: &str) -> Self {
+        let stack = name.split('_').next().unwrap();
+        let image = format!("{HUB}/{app}:1.0.0");
+        writeln!(
+            self.text,
+            "[[service]]\nname = '{name}'\nstack = '{stack}'\nimage = '{image}'\npinned = true\n{more}"
+        )
+        .unwrap();
+        self.services.push(name.to_owned());
+        self
+    }
+
+    fn with(mut self, text: &str) -> Self {
+        self.text.push_str(text);
+        self
+    }
+
+    /// Returns the last number of the tag that each service runs, in the order in which they were added.
+    async fn patches(&self, swarm: &Swarm) -> String {
+        let mut all = String::new();
+        for service in &self.services {
+            let tasks = swarm.tasks(&[service]).await;
+            all.push(tasks.first().and_then(|task| task.2.split('@').next()?.chars().last()).unwrap_or('-'));
+        }
+        all
+    }
+}
+
+const CRASHES: &str = "behaviour = 'exit:1'";
+
+fn three_with_a_bad_one(behaviour: &str) -> Fleet {
+    let fleet = Fleet::new().app("a", "").app("b", behaviour).app("c", "");
+    fleet.service("s_a", "a", "").service("s_b", "b", "").service("s_c", "c", "")
+}
+
+fn outcomes(output: &Value) -> Vec<&str> {
+    output["updates"].as_array().unwrap().iter().map(|update| update["outcome"].as_str().unwrap()).collect()
+}
+
+/// Returns each remark as `kind services: text`.
+fn remarks(output: &Value) -> Vec<String> {
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    let all = output["remarks"].as_array().unwrap().iter().map(|remark| {
+        let services: Vec<String> = remark["services"].as_array().unwrap().iter().map(text).collect();
+        format!("{} {}: {}", text(&remark["kind"]), services.join(" "), text(&remark["text"]))
+    });
+    all.collect()
+}
+
+async fn assert_next_run_changes_nothing(swarm: &Swarm) {
+    pass(600).await;
+    let operator = swarm.at("node-2");
+    let again = operator.run(&["refresh", "--json"]).await.exit(0).json();
+    assert!(outcomes(&again).is_empty() && operator.writes().is_empty(), "{again}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_that_fails_goes_back_alone_and_is_not_taken_again() {
+    for behaviour in ["exit:1", "exit-after:4:1", "erring", "unhealthy", "no-program"] {
+        println!("{behaviour}");
+        let health = if behaviour == "unhealthy" { "\nhealth = ['CMD', 'true']" } else { "" };
+        let fleet = three_with_a_bad_one(&format!("behaviour = '{behaviour}'{health}"));
+        let swarm = Swarm::of(&fleet.text);
+        let said = swarm.at("node-1").run(&["refresh"]).await.exit(1);
+        says(&said, "s_b: back on 1.0.0");
+        says(&said, "no refresh takes this build again");
+        assert!(said.out.ends_with("2 updated, 1 rolled back\n"), "{said:?}");
+        assert_eq!(fleet.patches(&swarm).await, "101");
+        assert_next_run_changes_nothing(&swarm).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_same_image_moves_together_and_fails_once() {
+    let fleet = Fleet::new().app("good", "").app("bad", CRASHES).image("bad:1.0.2", "5d", CRASHES);
+    let fleet = fleet.service("s_web", "good", "").service("s_a", "bad", "").service("s_cron", "good", "");
+    let fleet = fleet.service("s_b", "bad", "").service("t_a", "bad", "").service("t_web", "good", "");
+    let swarm = Swarm::of(&fleet.text);
+    let output = swarm.at("node-1").run(&["refresh", "--json"]).await.exit(1).json();
+    assert_eq!(outcomes(&output), ["rolled-back", "updated", "not-started", "updated"], "{output}");
+    assert_eq!(output["updates"][1]["services"].as_array().unwrap().len(), 2);
+    assert_eq!(fleet.patches(&swarm).await, "101001");
+    assert_next_run_changes_nothing(&swarm).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn labels_hold_limit_and_delay() {
+    for (labels, patches, remark) in [
+        ("", "33", ""),
+        ("'pinnace.update' = 'hold'", "00", "held s_a s_b: s_b: the label `pinnace.update=hold` allows no update"),
+        ("'pinnace.update' = 'hodl'", "00", "held s_a s_b: s_b: the label `pinnace.update=hodl` is not understood"),
+        ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: s_b: the label `pinnace.updte` is not understood"),
+        ("'pinnace.update' = 'patch'", "22", "held s_a s_b: 1.1.3 is beyond the label `pinnace.update=patch`"),
+        ("'pinnace.min-age' = '3d'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 3d"),
+        ("'pinnace.min-age' = '20d'", "00", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 20d"),
+    ] {
+        let fleet = Fleet::new().app("app", "").image("app:1.0.2", "2d", "").image("app:1.1.3", "1d", "");
+        let fleet = fleet.service("s_a", "app", "").service("s_b", "app", &format!("labels = {{ {labels} }}"));
+        let swarm = Swarm::of(&fleet.text);
+        let output = swarm.at("node-1").run(&["refresh", "--level", "minor", "--json"]).await.exit(0).json();
+        assert_eq!(fleet.patches(&swarm).await, patches, "{labels}: {output}");
+        assert_eq!(remarks(&output).last().map_or("", String::as_str), remark, "{labels}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_label_also_holds_in_apply_and_its_slip_is_in_check() {
+    let fleet = Fleet::new().app("app", "").service("s_a", "app", "labels = { 'pinnace.min-age' = '3' }");
+    let swarm = Swarm::of(&fleet.text);
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["apply", "s", "--update", "patch"]).await.exit(0), "`pinnace.min-age=3` is not understood");
+    says(&operator.run(&["check", "s"]).await, "so a refresh holds the service");
+    assert_eq!(fleet.patches(&swarm).await, "0");
+    operator.run(&["apply", "s_a", "--pin", "1.0.1"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_cannot_be_judged_or_pulled_is_listed_and_blocks_nothing() {
+    let hollow = format!(
+        "[[tag]]\nref = '{HUB}/hollow:part'\nof = '{HUB}/hollow:1.0.1'\nplatform = 'linux/amd64'\n[[gone]]\nref = '{HUB}/hollow:part'\n"
+    );
+    let fleet = Fleet::new().app("hollow", "platforms = ['linux/amd64', 'linux/arm64']").with(&hollow);
+    let fleet = fleet.image("stray:1.0.0", "30d", "").image("stray:1.0.9", "900d", "");
+    let fleet =
+        fleet.image("sick:1.0.0", "30d", CRASHES).image("sick:1.0.1", "9d", "").app("parked", "").app("good", "");
+    let fleet = fleet.service("s_hollow", "hollow", "").service("s_stray", "stray", "").service("s_sick", "sick", "");
+    let fleet = fleet.service("s_parked", "parked", "replicas = 0").service("s_zed", "good", "");
+    let swarm = Swarm::of(&fleet.text);
+    let output = swarm.at("node-1").run(&["refresh", "--json"]).await.exit(0).json();
+    assert_eq!(fleet.patches(&swarm).await, "00--1");
+    insta::assert_snapshot!(remarks(&output).join("\n"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_with_a_warning_waits_for_the_consent_that_its_remark_names() {
+    let fleet = Fleet::new().app("a", "").app("b", "");
+    let fleet = fleet.service("s_a", "a", "labels = { 'pinnace.probes' = 'x' }").service("s_b", "b", "");
+    let swarm = Swarm::of(&fleet.text);
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["refresh"]).await.exit(0), "`--ack=label-ignored:s_a` accepts that");
+    assert_eq!(fleet.patches(&swarm).await, "01");
+    operator.run(&["refresh", "--ack=label-ignored:s_a"]).await.exit(0);
+    assert_eq!(fleet.patches(&swarm).await, "11");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_option_lets_it_end_the_data_of_a_database() {
+    let fleet = Fleet::new().app("mysql", "").service("s_db", "mysql", "");
+    let swarm = Swarm::of(&fleet.text);
+    says(&swarm.at("node-1").run(&["refresh", "--ack"]).await.exit(0), "the data ends with its task");
+    assert_eq!(fleet.patches(&swarm).await, "0");
+}
+
+#[tokio::test(start_paused = true)]
+async fn targets_and_skips_narrow_it_and_a_dry_run_writes_nothing() {
+    let fleet = three_with_a_bad_one("").app("d", "").service("t_d", "d", "");
+    for (words, patches) in [
+        ("--dry-run", "0000"),
+        ("s_a t", "1001"),
+        ("--skip s_b,t", "1010"),
+        ("s --skip b", "1010"),
+        ("--level digest", "0000"),
+    ] {
+        let swarm = Swarm::of(&fleet.text);
+        let operator = swarm.at("node-1");
+        operator.run(&[&["refresh"], &words.split(' ').collect::<Vec<_>>()[..]].concat()).await.exit(0);
+        assert_eq!(fleet.patches(&swarm).await, patches, "{words}");
+        assert_eq!(operator.writes().is_empty(), patches == "0000", "{words}");
+    }
+    says(&Swarm::of(&fleet.text).at("node-1").run(&["refresh", "--skip", "s_x"]).await.exit(2), "s_x");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_registry_that_is_down_stops_no_other_update_and_is_no_success() {
+    let other = "[[registry]]\nname = 'odd.example'\ninsecure = true\n[[image]]\nref = 'odd.example/x:1.0.0'\n\
+                 [[service]]\nname = 'a-lone'\nimage = 'odd.example/x:1.0.0'\npinned = true\n";
+    let fleet = three_with_a_bad_one("").with(other);
+    let swarm = Swarm::of(&fleet.text);
+    down(&swarm, "odd.example");
+    let said = swarm.at("node-1").run(&["refresh"]).await.exit(1);
+    says(&said, "3 updated; 1 service not checked");
+    assert_eq!(fleet.patches(&swarm).await, "111");
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_somebody_has_set_back_stays_back() {
+    let back = |tag: &str, at: &str| {
+        format!("[[change]]\nat = '{at} ago'\nservice = 's_a'\nimage = '{HUB}/a:{tag}'\npinned = true\n")
+    };
+    let fleet = three_with_a_bad_one("").with(&back("1.0.1", "5m")).with(&back("1.0.0", "3m"));
+    let swarm = Swarm::of(&fleet.text);
+    says(&swarm.at("node-1").run(&["refresh"]).await.exit(0), "it had 1.0.1, until that was replaced by what runs");
+    assert_eq!(fleet.patches(&swarm).await, "011");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_is_not_started_if_its_service_has_changed_since_the_plan() {
+    let fleet = three_with_a_bad_one("");
+    let held = "[[fault]]\nafter = 5\nkind = 'meddle'\nservice = 's_b'\nlabel = 'pinnace.update=hold'\n";
+    let swarm = Swarm::of(&(fleet.text.clone() + held));
+    says(&swarm.at("node-1").run(&["refresh"]).await.exit(1), "s_b: not started: another tool edited s_b");
+    assert_eq!(fleet.patches(&swarm).await, "101");
+}
+
+#[test]
+fn a_run_that_is_killed_at_any_write_is_finished_by_the_next() {
+    let fleet = Fleet::new().app("a", "").app("b", CRASHES).app("c", "");
+    let fleet = fleet.service("s_a", "a", "").service("s_a2", "a", "").service("s_b", "b", "").service("s_c", "c", "");
+    for moment in (0..).step_by(crate::support::sample::amount(7, 1)) {
+        println!("killed at moment {moment}");
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+        let has_ended = runtime.block_on(async {
+            let (swarm, moments) = (Swarm::of(&fleet.text), AtomicUsize::new(0));
+            let doomed: Operator = swarm.behind("node-1", move |call, _| {
+                if call.nth.is_some() && moments.fetch_add(1, Ordering::SeqCst) == moment {
+                    Act::Kill
+                } else {
+                    Act::Pass
+                }
+            });
+            if doomed.run(&["refresh", "--settle=2"]).await.code.is_some() {
+                return true;
+            }
+            let said = swarm.at("node-2").run(&["refresh", "--settle=2"]).await;
+            assert!(matches!(said.code, Some(0 | 1)), "{said:?}");
+            assert_eq!(fleet.patches(&swarm).await, "1101", "{said:?}");
+            assert_next_run_changes_nothing(&swarm).await;
+            false
+        });
+        if has_ended {
+            return assert!(moment > 40, "only {moment} moments");
         }
     }
-    Swarm::of(&text)
-}
-
-async fn outdated(operator: &Operator, service: &str) -> Value {
-    let row = operator.run(&["outdated", service, "--json"]).await.exit(0).json()["services"][0].clone();
-    json!([row["moved"], row["patch"], row["minor"], row["major"]])
-}
-
-async fn tags(swarm: &Swarm) -> Vec<String> {
-    let tasks = swarm.tasks(&["shop_api", "shop_db", "shop_jobs"]).await;
-    tasks.iter().map(|task| task.2.split('@').next().unwrap().rsplit(':').next().unwrap().to_owned()).collect()
-}
-
-async fn pin(operator: &Operator, tag: &str) {
-    operator.run(&["apply", "shop", &format!("--pin=api={HUB}/api:{tag}"), "--ack"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_level_is_named_and_what_was_rolled_back_is_not() {
-    let operator = shop().at("node-1");
-    assert_eq!(outdated(&operator, "shop_api").await, json!([false, "1.6.2", "1.99.0", "2.0.0"]));
-    assert_eq!(outdated(&operator, "shop_web").await, json!([true, null, null, null]));
-    says(&operator.run(&["outdated", "--details"]).await.exit(0), "1.99.0 was built before what runs");
-    pin(&operator, "1.6.2").await;
-    operator.run(&["rollback", "shop_api", "--ack"]).await.exit(0);
-    assert_eq!(outdated(&operator, "shop_api").await[1], "1.6.1");
+async fn an_image_on_an_old_base_is_a_row() {
+    let fleet = Fleet::new().image("node:22", "40d", "");
+    let fleet = fleet.image("api:1.0.0", "30d", &format!("base = '{HUB}/node:22'\nannotate_base = true\noci = true"));
+    let newer = format!("[[image]]\nref = '{HUB}/node:22'\ncreated = '1d ago'\nsalt = 'new'\nlater = true\n");
+    let swarm = Swarm::of(&fleet.service("s_api", "api", "").with(&newer).text);
+    let said = swarm.at("node-1").run(&["refresh"]).await.exit(0);
+    says(&said, "node:22 has a newer build; build it again with `docker build --pull`");
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_update_takes_its_level_and_leaves_data_and_stray_tags_alone() {
-    for (level, expected) in [
-        ("digest", ["1.6.0", "8.0.40", "1.6.0"]),
-        ("patch", ["1.6.2", "8.0.41", "1.6.2"]),
-        ("minor", ["1.7.0", "8.0.41", "1.7.0"]),
-    ] {
-        let swarm = shop();
-        let operator = swarm.at("node-1");
-        operator.run(&["apply", "shop", "--update", level, "--ack"]).await.exit(0);
-        assert_eq!(tags(&swarm).await, expected, "{level}");
-        assert_eq!(swarm.tasks(&["shop_web"]).await[0].2, swarm.image("web:stable").1);
-        says(&operator.run(&["apply", "shop", "--update", level]).await.exit(0), "nothing to do");
+async fn a_quarter_of_the_pulls_is_left_to_the_nodes() {
+    let mut fleet = Fleet::new();
+    fleet.text = fleet.text.replace("insecure = true", "insecure = true\nallowance = '40;w=21600'");
+    for at in 0..20 {
+        fleet = fleet.app(&format!("app{at}"), "").service(&format!("s_{at}"), &format!("app{at}"), "");
     }
+    let (operator, requests) = RegistryRequests::of(&Swarm::of(&fleet.text));
+    let output = operator.run(&["refresh", "--dry-run", "--json"]).await.exit(0).json();
+    let pulls = requests.take_pulls();
+    assert!(pulls <= 30 && (5..20).contains(&outcomes(&output).len()), "{pulls} pulls: {:?}", remarks(&output));
+    assert!(remarks(&output)[0].contains("has few pulls left"), "{output}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_registry_that_is_down_is_not_taken_for_one_without_news() {
-    let swarm = shop();
-    down(&swarm, HUB);
-    says(&swarm.at("node-1").run(&["outdated"]).await.exit(1), "newer tags are not known: ");
-    says(&swarm.at("node-1").run(&["apply", "shop", "--update", "patch"]).await.exit(1), "error not-updated");
-}
-
-#[tokio::test(start_paused = true)]
-async fn it_costs_a_list_for_each_repository_and_a_head_for_each_tag() {
-    let (operator, requests) = RegistryRequests::of(&shop());
-    operator.run(&["outdated"]).await.exit(0);
-    let (by_digest, mut all): (Vec<String>, Vec<String>) =
-        requests.take().into_iter().partition(|request| request.contains("sha256:"));
-    assert!(
-        by_digest.len() == 4 && by_digest.iter().all(|request| request.contains("/web/")),
-        "the two builds of the moved tag: {by_digest:?}"
-    );
-    all.sort_unstable();
-    let lists = ["api", "mysql", "web"].map(|name| format!("GET /v2/{name}/tags/list"));
-    let heads = ["api/manifests/1.6.0", "mysql/manifests/8.0.40", "web/manifests/stable"];
-    assert_eq!(all, [lists, heads.map(|path| format!("HEAD /v2/{path}"))].concat());
-}
-
-#[tokio::test(start_paused = true)]
-async fn marked_rows_become_one_plan() {
-    let swarm = shop();
-    let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
-    desk.wait("the footer", 10, |text| text.contains("u updates")).await;
-    desk.press("u");
-    desk.wait("the rows", 30, |text| text.contains("4 of 4 services can be updated") && text.contains("built 20"))
-        .await;
-    assert!(desk.text().contains("[1.6.2]") && desk.text().contains("new build"), "{}", desk.text());
-    desk.press("right");
-    desk.wait("the stray tag's age", 30, |text| text.contains("[1.7.0]")).await;
-    desk.press("space space enter");
-    desk.wait("the plan", 30, |text| text.contains("1.7.0") && text.contains("8.0.41") && text.contains("apply")).await;
-    desk.press("w a");
-    desk.wait("the end", 300, |text| text.contains("Done.")).await;
-    assert_eq!(tags(&swarm).await, ["1.7.0", "8.0.41", "1.6.0"]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn what_runs_and_what_ran_is_kept() {
-    let swarm = shop();
-    let operator = swarm.at("node-1");
-    for tag in ["1.6.1", "1.6.2", "1.7.0"] {
-        pin(&operator, tag).await;
-    }
-    let kept = operator.run(&["keep", "shop_api"]).await.exit(0).out;
-    let has = |tag| kept.contains(swarm.image(&format!("api:{tag}")).1.split('@').nth(1).unwrap());
-    assert_eq!(["1.6.0", "1.6.1", "1.6.2", "1.7.0", "2.0.0"].map(has), [true, true, true, true, false], "{kept}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn the_gate_stops_a_deploy_that_undoes_a_pin_or_a_rollback() {
-    let operator = shop().at("node-1");
-    let path = operator.home().join("stack.yml");
-    let file = path.to_str().unwrap();
-    let gate = async |service: &str, tag: &str| {
-        std::fs::write(&path, format!("services:\n  {service}:\n    image: {HUB}/api:{tag}\n")).unwrap();
-        operator.run(&["check", "shop", "--stack-file", file]).await
-    };
-    gate("api", "1.6.1").await.exit(0);
-    for service in ["api", "new"] {
-        says(&gate(service, "9").await.exit(1), "error image-not-found");
-    }
-    says(&gate("api", "${NO_SUCH_TAG:?}").await.exit(2), "line 3");
-    pin(&operator, "1.6.1").await;
-    says(&gate("api", "1.6.0").await.exit(1), "error undoes-pin");
-    gate("api", "${NO_SUCH_TAG:-1.6.1}").await.exit(0);
-    pin(&operator, "1.6.2").await;
-    operator.run(&["rollback", "shop_api", "--ack"]).await.exit(0);
-    says(&gate("api", "1.6.2").await.exit(1), "error brings-back");
-    operator.run(&["check", "shop", "--stack-file", file, "--allow=brings-back"]).await.exit(0);
-    operator.run(&["pins", "shop", "--write", file]).await.exit(0);
-    operator.run(&["check", "shop", "--stack-file", file]).await.exit(0);
-    operator.run(&["apply", "shop_api", "--unpin", ".", "--ack"]).await.exit(0);
-    gate("api", "1.6.0").await.exit(0);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_faulty_rule_of_trust_passes_neither_the_gate_nor_the_check_of_the_configuration() {
-    let operator = shop().at("node-1");
-    let [config, file] = ["c.toml", "stack.yml"].map(|name| operator.home().join(name).display().to_string());
-    std::fs::write(&file, format!("services:\n  api:\n    image: {HUB}/api:1.6.1\n")).unwrap();
-    for (rule, mistake) in
-        [("repository = ['*']\nkey = 'k'", "unknown key"), ("repositories = ['*']\nkey = 'k'", "cannot be read")]
-    {
-        std::fs::write(&config, format!("[[trust]]\n{rule}\n")).unwrap();
-        operator.run(&["--config", &config, "check", "shop", "--stack-file", &file]).await.exit(1);
-        says(&operator.run(&["--config", &config, "config", "check"]).await.exit(1), mistake);
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn what_a_tag_names_is_kept_and_is_no_update_if_it_is_older() {
-    let images = format!(
-        "[[image]]\nref = '{HUB}/web:1'\ncreated = '20d ago'\n[[image]]\nref = '{HUB}/web:1'\nsalt = 'old'\nlater = true\ncreated = '900d ago'\n"
-    );
-    let service =
-        |name: &str, pinned: bool| format!("[[service]]\nname = '{name}'\nimage = '{HUB}/web:1'\npinned = {pinned}\n");
-    let swarm = Swarm::of(&[nodes_and_registry(1), images, service("by-tag", false), service("web", true)].concat());
-    let operator = swarm.at("node-1");
-    says(&operator.run(&["keep", "by-tag"]).await.exit(0), swarm.image("web:1").1.split('@').nth(1).unwrap());
-    let said = operator.run(&["apply", "web", "--update", "digest"]).await.exit(0);
-    says(&said, "was built before what runs");
-    says(&said, "nothing to do");
+async fn the_console_takes_the_same_updates_through_the_same_queue() {
+    let fleet = three_with_a_bad_one(CRASHES).app("d", "").app("e", "").service("t_d", "d", "");
+    let fleet = fleet.service("t_e", "e", "labels = { 'pinnace.update' = 'hold' }");
+    let swarm = Swarm::of(&fleet.text);
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the list", 10, |text| text.contains("╭")).await;
+    desk.press(":");
+    desk.type_in("refresh");
+    desk.press("enter");
+    desk.wait("the rows", 30, |text| text.contains("5 of 5 services can be updated") && text.contains("held")).await;
+    desk.idle(3).await;
+    desk.press("* enter");
+    desk.wait("the plan", 30, |text| text.contains("Refresh: 4 updates in 2 stacks") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 300, |text| text.contains("Refresh: 3 updated, 1 rolled back.")).await;
+    assert!(desk.text().contains("s_b: back on 1.0.0"), "{}", desk.text());
+    assert_eq!(fleet.patches(&swarm).await, "10110");
 }

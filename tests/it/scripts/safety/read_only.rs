@@ -53,6 +53,7 @@ const VERBS: &[&[&str]] = &[
     &["history"],
     &["report", "--logs"],
     &["outdated"],
+    &["refresh", "--level", "minor", "--ack"],
     &["keep"],
     &["where", "r.example:5000/app:1"],
 ];

@@ -93,20 +93,27 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
 }
 
 /// Corrects the next step for a member of a database. Its tasks may run while its server does not, so no failure points to a deploy.
-/// And members that fail together go back together, in their order.
 fn for_member(world: &World, service: &Service, next: NextStep) -> NextStep {
-    let all = || Command::rollback(&GroupKey::of(service).to_string());
     let has_new_image = service.rollback().is_none()
         && service.last_update() >= world.heard.map(|now| now.before(NEW_REVISION))
         && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
     let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
-    match &next.command {
-        Some(Command::Rollback(name, _)) if *name == service.name && world.has_troubled_peer(service) => {
-            step("roll its cluster back", all())
-        }
-        Some(Command::Logs(_)) if has_new_image && is_broken() => step("if that began with its image, go back", all()),
-        _ => next,
+    if matches!(next.command, Some(Command::Logs(_))) && has_new_image && is_broken() {
+        return step("if that began with its image, go back", Command::rollback(&GroupKey::of(service).to_string()));
     }
+    with_peers(world, service, next)
+}
+
+/// Members of a database that fail together go back together, in their order, whichever service the step is advised for.
+pub(super) fn with_peers(world: &World, service: &Service, next: NextStep) -> NextStep {
+    let Some(Command::Rollback(name, _)) = &next.command else { return next };
+    let Some(member) = world.service_named(name).filter(|member| world.has_troubled_peer(member)) else { return next };
+    let text = if member.id == service.id {
+        "roll its cluster back".to_owned()
+    } else {
+        format!("roll the cluster of {name} back")
+    };
+    step(text, Command::rollback(&GroupKey::of(member).to_string()))
 }
 
 /// Says what speaks against the last deploy of a service as the cause of its trouble. That the trouble is older says nothing

@@ -329,8 +329,14 @@ impl Trouble<'_> {
         };
         let send = |text: &str| step(text, renew.clone());
         let look = advice(format!("on {on}, check the engine's log, the disk, and the connection to {host}"));
+        let nodes = self.failures.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
+        let proof = facts.why_unpullable(image, nodes).filter(|why| *why != LookupError::NotFound);
         match facts.image(image) {
             _ if self.is_over() => Worded::new(SuspectKind::Image, image, "the pull failed", look).certain(true),
+            _ if let Some(why) = proof => {
+                let text = format!("the image cannot be pulled: {}", why.sentence(&host, "such image"));
+                Worded::new(SuspectKind::Image, image, text, advice(why.hint(&host).to_string())).certain(true)
+            }
             Fact::Known { .. } if facts.exists(&FactQuery::Public(image.to_owned())).known() == Some(&false) => {
                 let text = format!("{host} requires a login, and the service has no credentials that work");
                 Worded::new(SuspectKind::Login, &host, text, send("give it yours"))

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::history::unread;
-use crate::image::registry::{FactQuery, Facts, LocalImage, is_answered};
+use crate::image::registry::{FactQuery, Facts, LocalImage, RunningBuild, is_answered};
 use crate::journal::ServiceChange;
 use crate::plan::Rebuilt;
 use crate::reference::{Digest, ImageRef, is_equivalent};
@@ -29,22 +29,25 @@ fn has_tag(service: &Service, name: &ImageRef) -> bool {
 }
 
 impl Rebuilt {
-    /// Returns the task whose container tells which build a service runs by its tag: the oldest that runs, else the last that ran.
+    /// Returns the task whose container tells which build a service runs by a tag or an id: the oldest that runs, else the last that ran.
     pub fn witness<'a>(service: &Service, name: &ImageRef, tasks: &'a [Task]) -> Option<&'a Task> {
         let own = || {
-            tasks
-                .iter()
-                .filter(|task| *task.image == *service.image() && task.had_its_image() && has_tag(service, name))
+            tasks.iter().filter(|task| {
+                *task.image == *service.image() && task.had_its_image() && (has_tag(service, name) || has_id(service))
+            })
         };
         let running = own().filter(|task| task.state == TaskState::Running);
         running.min_by_key(|task| task.created).or_else(|| own().max_by_key(|task| task.created))
     }
 
-    /// Compares what a node has built under a name with what a service runs by it. `witnessed` are the names of its witness's image.
-    /// For a service that has an id already, it is the present build, also if that is the same.
-    pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, witnessed: &[String]) -> Option<Self> {
-        let id = local.build.digest.clone();
-        let replaced_id = witnessed.iter().find_map(|name| Digest::parse(name)).filter(|running| *running != id);
+    /// Compares what a node has built under a name with what a service runs by it. `running` is the image of its witness.
+    /// For a service that has an id already, it is the present build, also if that is the same. An image with the layers and the
+    /// configuration of the one that runs is no other build, whatever its id.
+    pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, running: &RunningBuild) -> Option<Self> {
+        let is_same = local.contents.iter().any(|content| running.contents.contains(content));
+        let running_id = Digest::parse(service.image()).or_else(|| running.id.clone());
+        let id = running_id.clone().filter(|_| is_same).unwrap_or_else(|| local.build.digest.clone());
+        let replaced_id = running_id.filter(|running| *running != id && !has_id(service));
         (has_id(service) || replaced_id.is_some()).then(|| Self { name: name.with_tag(), id, replaced_id })
     }
 
@@ -53,7 +56,7 @@ impl Rebuilt {
         let name = local_name(service, world)?;
         let witnessed =
             Self::witness(service, &name, world.tasks(&service.id)).and_then(|task| facts.build(&task.id).known());
-        Self::between(service, &name, facts.local_build(&name.text)?, witnessed.map_or(&[], Vec::as_slice))
+        Self::between(service, &name, facts.local_build(&name.text)?, witnessed.unwrap_or(&RunningBuild::default()))
     }
 
     pub(crate) fn queries(service: &Service, world: &World, facts: &Facts) -> Option<FactQuery> {
@@ -69,7 +72,8 @@ impl Rebuilt {
     pub(crate) fn is_known(service: &Service, world: &World, facts: &Facts) -> bool {
         let witness =
             local_name(service, world).and_then(|name| Self::witness(service, &name, world.tasks(&service.id)));
-        has_id(service) || witness.and_then(|task| facts.build(&task.id).known()).is_some_and(|names| !names.is_empty())
+        has_id(service)
+            || witness.and_then(|task| facts.build(&task.id).known()).is_some_and(|build| build.id.is_some())
     }
 
     pub(crate) fn is_new_to(&self, service: &Service) -> bool {

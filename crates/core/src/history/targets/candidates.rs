@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::history::evidence::of_image;
 use crate::history::past::Past;
 use crate::history::{CandidateSource, RollbackTarget, nodes_that_ran, past_queries};
-use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, tags};
+use crate::image::registry::{Build, Fact, FactQuery, Facts, tags};
 use crate::plan::StepState;
 use crate::reference::commit::CommitForm;
 use crate::reference::tag::{constancy, family};
@@ -125,7 +125,7 @@ pub fn date_queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
     let Ok(runs) = ImageRef::parse(service.image()) else { return BTreeSet::new() };
     let Some(listed) = facts.tags(runs.repository()).known() else { return BTreeSet::new() };
     let commits = tags::CommitTags::of(&runs, &listed.names, facts);
-    if commits.form.is_some() { commits.queries(tags::DateReach::Usual, facts) } else { BTreeSet::new() }
+    if commits.form.is_some() { commits.queries(tags::DateReach::Sample, facts) } else { BTreeSet::new() }
 }
 
 /// Lists every image that the service is known to have had: the current one first, then those that ran, those that ran
@@ -296,7 +296,7 @@ impl Pullable {
     pub fn of(facts: &Facts, image: &str) -> Self {
         match facts.image(image) {
             Fact::Known { .. } => Self::Yes,
-            Fact::Failed { why: LookupError::NotFound, .. } => Self::Gone,
+            Fact::Failed { why, .. } if why.prevents_pull() => Self::Gone,
             Fact::Failed { why, .. } => Self::Unknown(why.text().into_owned()),
             Fact::Unknown | Fact::Pending => Self::Pending,
         }

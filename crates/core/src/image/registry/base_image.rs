@@ -5,12 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::image::registry::image_info::{BASE_NAME, named_base};
 use crate::image::registry::{Fact, FactQuery, Facts, ImageInfo, ImageLayer, ResolvedImage};
 use crate::reference::{Digest, ImageRef};
 use crate::time::Time;
 
-/// The annotation that holds the reference of the base image.
-pub(crate) const BASE_NAME: &str = "org.opencontainers.image.base.name";
 /// The annotation that holds the digest of the base at build time: of its index, or of its manifest for
 /// this platform.
 pub(crate) const BASE_DIGEST: &str = "org.opencontainers.image.base.digest";
@@ -53,11 +52,6 @@ pub(crate) fn base_verdict(
         Err(Undecided::Why(why)) => (BaseStatus::Unknown { why }, BTreeSet::new()),
         Err(Undecided::Want(want)) => (BaseStatus::Pending, BTreeSet::from([want])),
     }
-}
-
-/// Returns the base reference that the image names, if any.
-pub(crate) fn named_base(about: &ImageInfo) -> Option<&str> {
-    about.note(BASE_NAME).map(str::trim)
 }
 
 fn built_on(about: &ImageInfo, base: &ImageRef) -> Option<Digest> {

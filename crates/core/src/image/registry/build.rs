@@ -20,6 +20,10 @@ pub struct Build {
     commit: Option<String>,
     source: Option<String>,
     pub platforms: Option<Vec<Platform>>,
+    /// The manifest of each platform. They stay if only an attestation, or the image of another platform, is built again.
+    manifests: Vec<(Platform, Digest)>,
+    /// Set if it says which image it is built on.
+    pub(crate) names_base: bool,
 }
 
 /// An image that the connected engine has.
@@ -27,6 +31,18 @@ pub struct Build {
 pub struct LocalImage {
     pub origin: LocalOrigin,
     pub build: Build,
+    /// Digests of its layers and configuration, which stay if a rebuild changes only the id.
+    pub contents: Vec<Digest>,
+}
+
+/// The image of a task's container; empty if the connected engine does not have that container.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RunningBuild {
+    pub id: Option<Digest>,
+    /// Each `repository@digest` that it has.
+    pub names: Vec<String>,
+    /// As those of a [`LocalImage`].
+    pub contents: Vec<Digest>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,15 +62,31 @@ impl Build {
             commit: label(REVISION).filter(|commit| is_id(commit)).map(str::to_owned),
             source: label(SOURCE).map(str::to_owned),
             platforms: None,
+            manifests: Vec::new(),
+            names_base: false,
         }
     }
 
     pub fn stated_by(about: &ImageInfo) -> Self {
-        let listed = about.entries.iter().filter_map(|entry| entry.platform.clone());
-        let platforms: Vec<Platform> =
-            if about.entries.is_empty() { Vec::from_iter(about.platform.clone()) } else { listed.collect() };
-        let build = Self::new(about.digest.clone(), about.config.created, |key| about.note(key));
-        Self { platforms: (!platforms.is_empty()).then_some(platforms), ..build }
+        let mut manifests: Vec<(Platform, Digest)> =
+            about.entries.iter().filter_map(|entry| Some((entry.platform.clone()?, entry.digest.clone()))).collect();
+        if about.entries.is_empty() {
+            manifests.extend(about.platform.clone().map(|platform| (platform, about.manifest.clone())));
+        }
+        let platforms: Vec<Platform> = manifests.iter().map(|(platform, _)| platform.clone()).collect();
+        Self {
+            platforms: (!platforms.is_empty()).then_some(platforms),
+            manifests,
+            names_base: super::named_base(about).is_some(),
+            ..Self::new(about.digest.clone(), about.config.created, |key| about.note(key))
+        }
+    }
+
+    /// Returns whether a node of this platform would run the same image from both.
+    pub(crate) fn is_same_for(&self, other: &Self, platform: &Platform) -> bool {
+        let is_for_it = |(own, _): &&(Platform, Digest)| own == platform;
+        self.manifests.iter().any(|own| is_for_it(&own))
+            && self.manifests.iter().filter(is_for_it).eq(other.manifests.iter().filter(is_for_it))
     }
 
     /// Returns its commit in short form, unless the tag shows one.

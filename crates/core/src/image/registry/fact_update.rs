@@ -38,7 +38,7 @@ pub enum FactUpdate {
     /// The tasks of a held service, if they could be read, and when.
     Comparison(ComparisonQuery, Option<Comparison>, Time),
     /// The names of the image that a task runs: its id, and each `repository@digest`.
-    Build(String, Fact<Vec<String>>),
+    Build(String, Fact<super::RunningBuild>),
     /// The health check of a task, and when it was read.
     Checkup(String, Checkup, Time),
     /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.

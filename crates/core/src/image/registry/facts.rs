@@ -10,12 +10,12 @@ use super::signature::{SignatureQuery, Signed, TrustRule};
 use super::typed_tag::{TypedTag, similar_tag};
 use super::{
     Build, Fact, FactQuery, FactSource, FactUpdate, ImageInfo, LocalImage, LookupError, PackageList, RateLimit,
-    ResolvedImage, Tags, VersionManifest,
+    ResolvedImage, RunningBuild, Tags, VersionManifest,
 };
 use crate::image::contract::{Contract, Contracts};
 use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
-use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, ServiceId};
+use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, Node, ServiceId};
 use crate::text::Problem;
 use crate::time::Time;
 
@@ -104,7 +104,7 @@ impl Facts {
         fact!(self, FactQuery::Digest(reference.into()), FactUpdate::Digest(_, fact, _) => fact)
     }
 
-    pub(super) fn date(&self, reference: &str) -> &Fact<Build> {
+    pub(in crate::image) fn date(&self, reference: &str) -> &Fact<Build> {
         fact!(self, FactQuery::Date(reference.into()), FactUpdate::Date(_, fact) => fact)
     }
 
@@ -145,7 +145,7 @@ impl Facts {
         fact!(self, *query, FactUpdate::Exists(_, fact) => fact)
     }
 
-    pub(crate) fn build(&self, task: &str) -> &Fact<Vec<String>> {
+    pub(crate) fn build(&self, task: &str) -> &Fact<RunningBuild> {
         fact!(self, FactQuery::Build(task.into()), FactUpdate::Build(_, fact) => fact)
     }
 
@@ -371,7 +371,7 @@ impl Facts {
                     self.had.insert(reference.clone(), *at);
                     false
                 }
-                Fact::Failed { why: LookupError::NotFound, .. } => !is_about_host(query, host),
+                Fact::Failed { why, .. } if why.is_missing() => !is_about_host(query, host),
                 _ => true,
             }
         });
@@ -393,6 +393,24 @@ impl Facts {
     /// Returns whether the registry answered that it does not have the image that a reference names.
     pub fn is_gone(&self, reference: &str) -> bool {
         self.image(reference).failed() == Some(&LookupError::NotFound)
+    }
+
+    /// Returns the proof that one of these nodes cannot pull an image, if the facts have one.
+    pub fn why_unpullable<'n>(
+        &self,
+        reference: &str,
+        nodes: impl IntoIterator<Item = &'n Node>,
+    ) -> Option<LookupError> {
+        let found = match self.image(reference) {
+            Fact::Known { value, .. } => value,
+            Fact::Failed { why, .. } => return why.prevents_pull().then(|| why.clone()),
+            Fact::Unknown | Fact::Pending => return None,
+        };
+        if let Some(node) = nodes.into_iter().find(|node| found.lost.contains(&node.platform)) {
+            return Some(LookupError::lost_platform(&node.platform));
+        }
+        let why = self.image_info(&ImageRef::parse(reference).ok()?.by_digest(&found.digest)).failed()?;
+        matches!(why, LookupError::Broken(_)).then(|| why.clone())
     }
 
     /// Returns the tag that was likely meant by one that does not exist.
@@ -426,14 +444,18 @@ impl Facts {
         self.has_heard(host) && !self.allowances.contains_key(host) && !self.is_exhausted(host)
     }
 
+    /// Returns whether a query goes to such a registry.
+    pub fn is_free(&self, query: &FactQuery) -> bool {
+        query.reference().and_then(|text| ImageRef::parse(text).ok()).is_some_and(|image| self.reads_dates(&image.host))
+    }
+
     pub fn is_exhausted(&self, host: &str) -> bool {
         self.exhausted.contains(host)
     }
 
     /// Returns whether less than a quarter is left of a registry's limit. The rest is kept for the pulls of the nodes.
     pub fn is_scarce(&self, host: &str) -> bool {
-        self.is_exhausted(host)
-            || self.allowance(host).is_some_and(|left| left.remaining.saturating_mul(4) < left.limit)
+        self.is_exhausted(host) || self.allowance(host).is_some_and(|left| !left.can_spare(0))
     }
 
     /// Notes what an answer says about the limits of its registry.

@@ -110,6 +110,14 @@ pub struct BuildStep {
     pub empty: bool,
 }
 
+/// The annotation that holds the reference of the base image.
+pub(crate) const BASE_NAME: &str = "org.opencontainers.image.base.name";
+
+/// Returns the base reference that the image names, if any.
+pub(crate) fn named_base(about: &ImageInfo) -> Option<&str> {
+    about.note(BASE_NAME).map(str::trim)
+}
+
 impl ImageInfo {
     /// Returns the compressed size of all layers, in bytes.
     pub fn size(&self) -> u64 {

@@ -18,6 +18,7 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     let cause = why.sentence(host, &format!("`{}` of `{}`", image.wanted(), image.path));
     let code = match why {
         LookupError::NotFound | LookupError::ImageId => Code::NotFound,
+        LookupError::Broken(_) => Code::Broken,
         LookupError::NoCredentials | LookupError::Credentials { .. } => Code::NoCredentials,
         _ if why.concerns_login() || why.is_blocked() => Code::Denied,
         LookupError::Unreachable(_) => Code::Unreachable,
@@ -36,7 +37,8 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
 /// own credentials.
 pub fn failure(image: &ImageRef, why: &LookupError, ran: bool) -> FindingWithoutSubject {
     let LookupDiagnosis { code, cause, hint } = refusal(image, why);
-    let message = format!("image \"{}\" could not be verified: {cause}", image.text);
+    let verdict = if code == Code::Broken { "cannot be pulled" } else { "could not be verified" };
+    let message = format!("image \"{}\" {verdict}: {cause}", image.text);
     let ours_only =
         matches!(why, LookupError::NoCredentials | LookupError::Credentials { .. } | LookupError::RateLimited);
     let severity = if ran && ours_only { Severity::Warning } else { Severity::Error };

@@ -1,5 +1,6 @@
 //! The reasons why a query to a registry failed, with one table of words for every screen, finding and command.
 
+use crate::reference::Platform;
 use crate::text::command::Command;
 use crate::text::hint::Hint;
 use std::borrow::Cow;
@@ -11,6 +12,8 @@ use serde::{Deserialize, Serialize};
 pub enum LookupError {
     /// A tag, digest or repository that the registry does not have.
     NotFound,
+    /// An image that the registry lists, and of which it lacks a part; the text is a clause that says which.
+    Broken(String),
     /// Credentials that the registry refuses.
     Denied,
     /// A registry that requires credentials, while none are configured.
@@ -122,6 +125,28 @@ impl LookupError {
         matches!(self, Self::Status { code: 402 | 412 | 423 | 451, .. })
     }
 
+    /// Returns whether the registry lacks the image, or a part of it.
+    pub fn is_missing(&self) -> bool {
+        matches!(self, Self::NotFound | Self::Broken(_))
+    }
+
+    /// Returns whether no node can pull the image, whatever its login and its network are.
+    pub fn prevents_pull(&self) -> bool {
+        self.is_missing() || self.is_blocked()
+    }
+
+    /// Returns whether the same question may get an answer later, or with another login.
+    pub(crate) fn may_pass(&self) -> bool {
+        matches!(self, Self::RateLimited | Self::Unreachable(_) | Self::WebPage(_))
+            || self.is_server_error()
+            || self.concerns_login()
+    }
+
+    /// Says that the image of a platform is missing below an index.
+    pub fn lost_platform(platform: &Platform) -> Self {
+        Self::Broken(format!("its manifest for {platform} is missing"))
+    }
+
     /// Returns a few words for use after a name and a colon.
     pub fn text(&self) -> Cow<'_, str> {
         Cow::Borrowed(match self {
@@ -132,7 +157,9 @@ impl LookupError {
             Self::Denied => "access denied",
             Self::NoCredentials => "login required",
             Self::RateLimited => "too many requests for now",
-            Self::Unreachable(cause) | Self::Other(cause) | Self::Credentials { cause, .. } => cause,
+            Self::Unreachable(cause) | Self::Broken(cause) | Self::Other(cause) | Self::Credentials { cause, .. } => {
+                cause
+            }
             Self::Status { code, reason } => {
                 return Cow::Owned(with_reason(&format!("it {}", words(*code).0), *code, reason));
             }
@@ -144,6 +171,7 @@ impl LookupError {
     pub fn brief(&self) -> Cow<'static, str> {
         Cow::Borrowed(match self {
             Self::NotFound | Self::ImageId => "not in the registry",
+            Self::Broken(_) => "broken in the registry",
             Self::Denied => "the registry refuses the credentials",
             Self::NoCredentials => "the registry requires a login",
             Self::Credentials { .. } => "your credentials for the registry cannot be used",
@@ -159,6 +187,7 @@ impl LookupError {
     pub fn sentence(&self, host: &str, what: &str) -> String {
         match self {
             Self::NotFound => format!("{host} has no {what}"),
+            Self::Broken(lack) => format!("{host} lists it, but {lack}"),
             Self::ImageId => ID.to_owned(),
             Self::Denied => format!("{host} refuses the credentials used here"),
             Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
@@ -182,6 +211,11 @@ impl LookupError {
         let login = Command::Login(host.to_owned());
         let advice = match self {
             Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
+            Self::Broken(_) => {
+                format!(
+                    "push it again, or choose another image; a clean-up at {host} may have deleted untagged manifests"
+                )
+            }
             // Docker Hub and Quay answer so for a repository that does not exist, too.
             Self::Denied => {
                 return "check the repository's name and your rights; if your token has expired, log in again with "

@@ -16,12 +16,13 @@ mod version_manifest;
 
 pub use base_image::BaseStatus;
 pub(crate) use base_image::base_verdict;
-pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
-pub use build::{Build, LocalImage, LocalOrigin};
+pub(crate) use base_image::{BASE_DIGEST, Undecided, is_layered_on, names_base};
+pub use build::{Build, LocalImage, LocalOrigin, RunningBuild};
 pub use fact_query::FactQuery;
 pub use fact_update::FactUpdate;
 pub use facts::Facts;
 pub(crate) use facts::{built, is_answered};
+pub(crate) use image_info::{BASE_NAME, named_base};
 pub use image_info::{
     BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,
     Package, PackageList, PlatformPackages,
@@ -105,6 +106,9 @@ pub struct ResolvedImage {
     /// the engine.
     #[serde(default)]
     pub children: Vec<Digest>,
+    /// The platforms of the swarm's nodes that an index lists, and whose images the registry lacks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<Platform>,
     /// The registry's request limit, if it reports one.
     #[serde(default)]
     pub allowance: Option<RateLimit>,
@@ -113,7 +117,7 @@ pub struct ResolvedImage {
 impl ResolvedImage {
     /// Creates a fact from a digest and platforms only, as the engine reports them.
     pub fn new(digest: Digest, platforms: Option<Vec<Platform>>) -> Self {
-        Self { digest, platforms, size: None, children: Vec::new(), allowance: None }
+        Self { digest, platforms, size: None, children: Vec::new(), lost: Vec::new(), allowance: None }
     }
 }
 
@@ -127,6 +131,13 @@ pub struct RateLimit {
     pub remaining: u64,
     /// The length of the window in seconds, if reported.
     pub window: Option<u64>,
+}
+
+impl RateLimit {
+    /// Returns whether a quarter is left after so many requests. That is kept for the pulls of the nodes.
+    pub(crate) fn can_spare(self, requests: u64) -> bool {
+        self.remaining.saturating_sub(requests).saturating_mul(4) >= self.limit
+    }
 }
 
 /// The tags of a repository, as the registry lists them.

@@ -34,11 +34,19 @@ pub(crate) struct ImageLine {
 /// # Errors
 /// What is wrong with the text, and where.
 pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
+    services(whole)?.ok_or_else(|| "it has no `services` in its first document, so it is not a stack file".to_owned())
+}
+
+/// Reads one of several files, which need not have any service.
+pub(crate) fn read_part(whole: &str) -> Result<StackFile, String> {
+    Ok(services(whole)?.unwrap_or_default())
+}
+
+fn services(whole: &str) -> Result<Option<StackFile>, String> {
     let text = whole.trim_start_matches('\u{feff}');
     let tree = Tree::read(text)?;
     let offsets: Vec<usize> = text.char_indices().map(|(at, _)| at + whole.len() - text.len()).collect();
-    let section =
-        tree.get(0, "services")?.ok_or("it has no `services` in its first document, so it is not a stack file")?;
+    let Some(section) = tree.get(0, "services")? else { return Ok(None) };
     let mut file = StackFile::default();
     let mut users: BTreeMap<usize, Vec<String>> = BTreeMap::new();
     for (name, service) in tree.entries(section)? {
@@ -67,5 +75,5 @@ pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
             }
         }
     }
-    Ok(file)
+    Ok(Some(file))
 }

@@ -105,7 +105,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.
             let mut is_certain = finding.is(Code::NotSigned);
             if !is_certain && service.is_none() {
-                is_certain = facts.is_gone(&file.image.text) && facts.is_here(&file.image.text) != Some(true);
+                is_certain = facts.why_unpullable(&file.image.text, world.candidates(&proposed.after)).is_some()
+                    && facts.is_here(&file.image.text) != Some(true);
                 checked.wants.push(FactQuery::Local(file.image.text.clone()));
                 let case = input.image_case(&proposed.after, &file.image, ImageCheckReason::Pin(in_force));
                 if let Some(built) = local_images::built_here(&case, &proposed.after) {

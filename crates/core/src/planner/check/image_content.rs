@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::contract_check::{PlatformImage, violations};
-use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, base_verdict};
+use crate::image::registry::{BaseStatus, Fact, FactSource, Facts, ImageInfo, LookupError, base_verdict};
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
 use crate::swarm::Service;
@@ -90,6 +90,10 @@ fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
         return Some("only the engine gets an answer from the registry".to_owned());
     }
     let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
+    // That is an error of its own.
+    if matches!(why, LookupError::Broken(_)) {
+        return None;
+    }
     Some(why.sentence(&case.image.host, "description of it"))
 }
 

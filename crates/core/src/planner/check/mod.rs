@@ -18,6 +18,7 @@ pub(crate) mod old_passwords;
 pub(crate) mod other_causes;
 pub(super) mod other_changes;
 mod other_stacks;
+mod other_updaters;
 mod pin_text;
 pub mod planned_update;
 pub(super) mod ports;
@@ -66,13 +67,14 @@ pub(super) struct Checked {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 10] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 11] = [
     decisions::check,
     docker_traps::check,
     file_images::check,
     nodes::check,
     other_changes::check,
     other_stacks::check,
+    other_updaters::check,
     ports::check,
     stakes::check,
     step_checks::check,

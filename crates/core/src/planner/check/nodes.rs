@@ -56,8 +56,12 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
         let about =
             |code, message: String, hint: &str| Finding::new(Severity::Warning, code, &subject, message).hint(hint);
         let of_member = member_hint(input, task, as_before);
-        let is_gone =
-            |id: &str| input.world.services.get(id).is_some_and(|service| input.facts.is_gone(service.image()));
+        let is_gone = |id: &str| {
+            let service = input.world.services.get(id);
+            service
+                .and_then(|service| input.facts.why_unpullable(service.image(), input.world.candidates(service)))
+                .is_some()
+        };
         found.extend(match task.fate {
             TaskFate::Lost | TaskFate::MayBeLost => {
                 let lost = about(Code::TaskLost, task.why.clone(), "").on([task.service.clone()]);

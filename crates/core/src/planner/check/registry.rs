@@ -34,7 +34,12 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             })
         }
         Fact::Known { value, .. } => {
-            value.platforms.as_deref().map_or_else(|| vec![unknown(case)], |known| platform_findings(case, known))
+            let mut found = case.each(|service| broken(case, service));
+            match &value.platforms {
+                Some(platforms) => found.extend(platform_findings(case, platforms)),
+                None => found.push(unknown(case)),
+            }
+            found
         }
     };
     if case.by != ImageCheckReason::Back {
@@ -42,6 +47,17 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     }
     found.extend(case.each(|service| unplaceable(service, Some(service), &case.world.nodes)));
     found
+}
+
+/// Reports an image that lacks a part which a node of the service needs.
+fn broken(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let why = case.facts.why_unpullable(&case.image.text, case.world.candidates(service))?;
+    let mut said = failure(case.image, &why, false);
+    // Nothing may hold up a rollback that other nodes can run, or that they have cached.
+    if case.by == ImageCheckReason::Back {
+        said.severity = Severity::Warning;
+    }
+    Some(said)
 }
 
 fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
@@ -256,6 +272,7 @@ mod tests {
         let world = world(&["amd64"], ServiceMode::Replicated(1));
         for (why, code) in [
             (LookupError::NotFound, "image-not-found"),
+            (LookupError::Broken("its configuration is missing".into()), "image-broken"),
             (LookupError::Denied, "image-denied"),
             (LookupError::NoCredentials, "no-credentials"),
             (LookupError::Unreachable("connection refused".into()), "registry-unreachable"),

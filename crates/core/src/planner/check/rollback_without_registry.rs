@@ -22,7 +22,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     if said.severity != Severity::Error {
         return said;
     }
-    if matches!(why, LookupError::NotFound | LookupError::ImageId) && is_on_no_node(case, service) {
+    if (why.is_missing() || *why == LookupError::ImageId) && is_on_no_node(case, service) {
         let message = said.message + &whereabouts(case, service);
         return FindingWithoutSubject::new(
             Severity::Error,
@@ -38,7 +38,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     let lands = confirmed(lands, case.world, case.facts, &case.image.text);
     let ran = case.image.digest.is_some() && ran_here(case.world, service, &case.image.text);
     let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
-    let is_gone = *why == LookupError::NotFound && !cached;
+    let is_gone = why.is_missing() && !cached;
     let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
     let may_be_cached = (ran || has_copy(case.world, service, case.image)) && !is_gone;
     if !is_last_hope && !may_be_cached {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{data_step, image_content, removed_secrets, tags, versions};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::drift;
-use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError, base_verdict};
+use crate::image::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError, base_verdict};
 use crate::pins::PinDoc;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::{ImageRef, apart};
@@ -36,8 +36,7 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
             case.services.retain(|service| in_force.effective(group, service).is_none_or(|(_, pin)| pin != tag.text));
             found.extend(case.each(|service| data_step::behind_moved_tag(&case, service)));
         }
-        let up = |service: &Service| world.health(&service.id).is_some_and(|health| health.running > 0);
-        found.extend(case.each(|service| tags::gone(&image, facts, up(service))));
+        found.extend(case.each(|service| tags::gone(&case, service)));
         // There is no digest to pin, and nothing to pull, if the registry does not have the image.
         if !facts.is_gone(&image.text) {
             // pgEdge's control plane deploys no digests, and would take one away.
@@ -70,7 +69,7 @@ pub fn unchecked(group: &GroupKey, world: &World, facts: &Facts) -> Vec<Finding>
     for service in world.members(group).filter(|service| runs(service)) {
         if let Ok(image) = ImageRef::parse(service.image())
             && let Some(why) = facts.image(image.without_digest()).failed()
-            && !matches!(why, LookupError::NotFound | LookupError::ImageId)
+            && !(why.prevents_pull() || *why == LookupError::ImageId)
         {
             let message =
                 format!("{} was not checked: {}", image.without_digest(), why.sentence(&image.host, "such image"));
@@ -105,10 +104,11 @@ pub(crate) fn is_described(image: &str, facts: &Facts) -> bool {
     ImageRef::parse(image).is_ok_and(|image| about_running(&image, facts).is_some())
 }
 
-/// Returns whether the image of a service is known to be built on an older build of its base image.
-pub fn base_is_old(image: &str, facts: &Facts) -> bool {
-    let Ok(image) = ImageRef::parse(image) else { return false };
-    about_running(&image, facts).is_some_and(|about| image_content::outdated(&image, about, None, facts).is_some())
+/// Returns the name of the base image, if the image of a service is known to be built on an older build of it.
+pub fn old_base(image: &str, facts: &Facts) -> Option<String> {
+    let image = ImageRef::parse(image).ok()?;
+    let (status, _) = base_verdict(about_running(&image, facts)?, facts.base_of(&image), facts);
+    if let BaseStatus::Outdated { name, .. } = status { Some(name) } else { None }
 }
 
 /// Returns the queries about a running image: whether its tag and digest still exist, whether the tag
@@ -119,7 +119,9 @@ pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
     let Fact::Known { value: named, via, .. } = facts.image(image.without_digest()) else {
         wants.insert(FactQuery::Image(image.without_digest().to_owned()));
         // A digest can outlive its tag.
-        if image.digest.is_some() && facts.is_gone(image.without_digest()) {
+        if image.digest.is_some()
+            && facts.image(image.without_digest()).failed().is_some_and(LookupError::prevents_pull)
+        {
             wants.insert(FactQuery::Image(image.text.clone()));
         }
         return wants;

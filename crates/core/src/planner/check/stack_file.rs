@@ -29,31 +29,44 @@ pub struct FileImage {
     pub(crate) place: String,
 }
 
-/// Reads the images of a stack's file.
+/// The text of a stack file, with its name.
+pub struct NamedText {
+    pub name: String,
+    pub text: String,
+}
+
+/// Reads the images of a stack's files. As for Docker, a later file overrides the earlier ones.
 ///
 /// # Errors
-/// What is wrong, and where.
-pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<FileImage>, String> {
-    let file = yaml::read(text)?;
-    if let Some((service, line)) = file.without_image.first() {
-        return Err(format!(
-            "line {line}: service `{service}` has no image, so `docker stack deploy` would stop at it"
-        ));
+/// What is wrong, in which file, and where.
+pub fn images(stack: &str, files: &[NamedText], variables: &Variables) -> Result<Vec<FileImage>, String> {
+    // By service: the place of its image, and the text there.
+    let mut named: BTreeMap<String, (&str, usize, Option<String>)> = BTreeMap::new();
+    for NamedText { name, text } in files {
+        let file = if files.len() > 1 { yaml::read_part(text) } else { yaml::read(text) };
+        let file = file.map_err(|why| format!("{name}: {why}"))?;
+        for (service, line) in file.without_image {
+            named.entry(service).or_insert((name, line, None));
+        }
+        for yaml::ImageLine { services, text, line, .. } in file.images {
+            let text = replaced(&text, variables).map_err(|why| format!("{name}: line {line}: {why}"))?;
+            named.extend(services.into_iter().map(|service| (service, (name.as_str(), line, Some(text.clone())))));
+        }
     }
-    if file.images.is_empty() {
-        return Err("its `services` names no service".to_owned());
+    if let Some(first) = files.first().filter(|_| named.is_empty()) {
+        return Err(format!("{}: its `services` names no service", first.name));
     }
+
     let mut all = Vec::new();
-    for yaml::ImageLine { services, text, line, .. } in file.images {
-        let text = replaced(&text, variables).map_err(|why| format!("line {line}: {why}"))?;
-        let image = ImageRef::parse(&text).map_err(|why| format!("line {line}: `{text}` is no image: {why}"))?;
-        all.extend(services.iter().map(|name| FileImage {
-            service: format!("{stack}_{name}"),
-            image: image.clone(),
-            place: format!("line {line}"),
-        }));
+    for (service, (name, line, text)) in named {
+        let text = text.ok_or_else(|| {
+            format!("{name}: line {line}: service `{service}` has no image, so `docker stack deploy` would stop at it")
+        })?;
+        let image =
+            ImageRef::parse(&text).map_err(|why| format!("{name}: line {line}: `{text}` is no image: {why}"))?;
+        let place = if files.len() > 1 { format!("line {line} of {name}") } else { format!("line {line}") };
+        all.push(FileImage { service: format!("{stack}_{service}"), image, place });
     }
-    all.sort_by(|a, b| a.service.cmp(&b.service));
     Ok(all)
 }
 
@@ -74,7 +87,12 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         let about =
             |severity, code, message: String| Finding::new(severity, code, name.clone(), message).on([name.clone()]);
         let Some(service) = world.members_named(group, name).find(|service| service.name == *name) else {
-            let failed = facts.image(&image.text).failed().map(|why| image::failure(image, why, false));
+            let why = facts
+                .image(&image.text)
+                .failed()
+                .cloned()
+                .or_else(|| facts.why_unpullable(&image.text, world.nodes.values()));
+            let failed = why.map(|why| image::failure(image, &why, false));
             // Both are reported, because the first may be allowed.
             let said = failed.into_iter().chain(signatures::unsigned(image, facts));
             found.extend(said.map(|said| about(said.severity, said.code, said.message).hint(said.hint)));
@@ -131,7 +149,23 @@ mod tests {
     use super::*;
 
     fn read(service: &str) -> Result<Vec<FileImage>, String> {
-        images("s", &format!("services:\n  a:\n    {service}\n"), &[("V".to_owned(), "1".to_owned())].into())
+        read_all(&[&format!("services:\n  a:\n    {service}\n")])
+    }
+
+    fn read_all(texts: &[&str]) -> Result<Vec<FileImage>, String> {
+        let files =
+            texts.iter().zip(1..).map(|(text, nth)| NamedText { name: format!("{nth}.yml"), text: (*text).to_owned() });
+        images("s", &files.collect::<Vec<_>>(), &[("V".to_owned(), "1".to_owned())].into())
+    }
+
+    #[test]
+    fn a_later_file_overrides_the_earlier_ones() {
+        let base = "services:\n  a: {image: 'a:1'}\n  b: {user: x}";
+        let all = read_all(&[base, "networks: {n: {}}", "services:\n  b: {image: 'b:${V}'}\n  a: {user: x}"]).unwrap();
+        let found: Vec<_> = all.iter().map(|file| (file.image.text.as_str(), file.place.as_str())).collect();
+        assert_eq!(found, [("a:1", "line 2 of 1.yml"), ("b:1", "line 2 of 3.yml")]);
+        let why = read_all(&[base, "services: {a: {image: 'a:2'}}"]).unwrap_err();
+        assert!(why.starts_with("1.yml: line 3: service `b` has no image"), "{why}");
     }
 
     #[test]

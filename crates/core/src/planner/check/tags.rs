@@ -1,7 +1,7 @@
 //! Checks of tags and digests: whether they match, and whether the tag can move.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
-use crate::image::registry::Facts;
+use crate::image::registry::{Facts, LookupError};
 use crate::planner::check::data_step;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::commit::DIGITS;
@@ -96,16 +96,21 @@ pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option
     Some(FindingWithoutSubject::new(Severity::Info, Code::TagMoved, message, hint))
 }
 
-/// Reports that a service's image is no longer in its registry. `up`: tasks of the service run.
-pub fn gone(running: &ImageRef, facts: &Facts, up: bool) -> Option<FindingWithoutSubject> {
-    if !facts.is_gone(&running.text) {
-        return None;
-    }
+/// Reports that a node cannot pull the image of a service any more.
+pub fn gone(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
+    let (running, nodes) = (case.image, case.world.candidates(service));
+    // Only the tag is asked about while it names the image that runs.
+    let is_named = running.digest == case.facts.digest(running.without_digest());
+    let why = case.facts.why_unpullable(if is_named { running.without_digest() } else { &running.text }, nodes)?;
+    let up = case.world.health(&service.id).is_some_and(|health| health.running > 0);
     let what = running.digest.as_ref().map_or_else(|| running.short(true), |digest| format!("@{}", digest.short()));
-    // An image without a digest may never have been pushed.
-    let has = if up && running.digest.is_some() { "no longer has it" } else { "does not have it" };
-    let verb = if up { "runs" } else { "should run" };
-    let message = format!("{what} {verb}, but {} {has}", running.host);
+    let lack = match why {
+        // An image without a digest may never have been pushed.
+        LookupError::NotFound if up && running.digest.is_some() => format!("{} no longer has it", running.host),
+        LookupError::NotFound => format!("{} does not have it", running.host),
+        _ => format!("cannot be pulled: {}", why.sentence(&running.host, "such image")),
+    };
+    let message = format!("{what} {}, but {lack}", if up { "runs" } else { "should run" });
     let hint = "it restarts only on nodes that have it cached: push it again, or change to an image that exists";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DigestGone, message, hint))
 }

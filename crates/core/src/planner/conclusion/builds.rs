@@ -1,10 +1,12 @@
 //! The notes on the two builds of a step: which is the older one, what a tag has moved to, and where their commits are compared.
 
-use crate::image::direction::{is_ordered_by_time, older_by};
+use crate::image::direction::older_by;
+use crate::image::registry::tags::CommitTags;
 use crate::image::registry::{Build, Fact, FactQuery, FactSource, builds_apart};
 use crate::image::version_tags::VersionTags;
 use crate::plan::{BuildFace, Note};
 use crate::planner::{Draft, Inputs};
+use crate::reference::commit::names_version;
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, apart, short};
 
@@ -25,14 +27,15 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str
     }
     want_builds(input, draft, (&from, &to), goes_back);
 
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(newest_of_sample(input, &from, &to).filter(|_| !goes_back));
     let versions = if input.is_rollback() { None } else { versions_behind_tag(input, draft, &from, &to) };
     let builds = builds_apart(
         [&from, &to].into_iter().filter(|image| image.names_one_build()).map(|image| image.text.as_str()),
         input.facts,
     );
     let (Some(old), Some(new)) = (builds.get(&from.text), builds.get(&to.text)) else {
-        return Vec::from_iter(versions);
+        notes.extend(versions);
+        return notes;
     };
     let face = |build: &Build| BuildFace {
         commit: build.commit_beside(to.tag_or_latest()).map(str::to_owned),
@@ -55,6 +58,19 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str
     notes
 }
 
+/// Notes that the target leads a list of commits in which only some have a date.
+fn newest_of_sample(input: &Inputs<'_>, from: &ImageRef, to: &ImageRef) -> Option<Note> {
+    let listed = input.facts.tags(from.repository()).known().filter(|_| from.same_repository(to))?;
+    let commits = CommitTags::of(from, &listed.names, input.facts);
+    let coverage = commits.coverage(input.facts)?;
+    let (newest, _) = commits.read(input.facts).into_iter().next()?;
+    (newest == to.tag_or_latest()).then(|| Note::NewestOfSample {
+        name: short(&to.text),
+        read: coverage.read,
+        listed: coverage.listed,
+    })
+}
+
 /// Reads both builds, once their registry has answered. Where that counts as a pull, only their order is worth it.
 fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef, &ImageRef), goes_back: bool) {
     let facts = input.facts;
@@ -67,10 +83,12 @@ fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef
     let is_served = [to.text.as_str(), to.without_digest()]
         .iter()
         .any(|text| matches!(facts.image(text), Fact::Known { via: FactSource::Registry, .. }));
-    let is_worth_it = if facts.reads_dates(&to.host) {
-        is_ordered_by_time(from, to) || Build::of(&to.text, facts).is_some_and(|build| build.names_origin())
+    let is_worth_it = if goes_back {
+        let has_versions = [from, to].iter().all(|image| names_version(image.tag_or_latest())) && from.tag != to.tag;
+        facts.reads_dates(&to.host)
+            && (!has_versions || Build::of(&to.text, facts).is_some_and(|build| build.names_origin()))
     } else {
-        is_ordered_by_time(from, to) && !goes_back && !facts.is_scarce(&to.host)
+        !facts.is_scarce(&to.host)
     };
     for image in
         [from, to].into_iter().filter(|image| is_served && is_worth_it && Build::of(&image.text, facts).is_none())

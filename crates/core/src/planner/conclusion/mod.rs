@@ -21,7 +21,7 @@ pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     overrides::apply(input, &mut draft.findings);
     // A step that an error blocks still says what it would do.
     let planned: Vec<bool> = draft.steps.iter().map(|step| step.action.is_active()).collect();
-    block(draft);
+    block(input, draft);
     keep_blocked_pins(input, draft);
     mark_unverified(input, draft);
     notes::annotate(input, draft, &planned);
@@ -30,7 +30,7 @@ pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Blocks the steps of the services that an error names. An error that names no service blocks all steps.
-fn block(draft: &mut Draft<'_>) {
+fn block(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_delegated = draft.is_delegated();
     let mut blocked = BTreeSet::new();
     let mut blocks_all = false;
@@ -39,7 +39,8 @@ fn block(draft: &mut Draft<'_>) {
             // Each request to the control plane builds on the one before, so none can be left out.
             error.services.clear();
         }
-        blocks_all |= error.services.is_empty();
+        // The services of an update move together.
+        blocks_all |= error.services.is_empty() || input.is_refresh;
         blocked.extend(&error.services);
     }
     for step in &mut draft.steps {

@@ -11,9 +11,11 @@ impl Goal {
     pub fn can_leave_out(&self, kind: PlanKind, step: &Step) -> bool {
         match self {
             Self::Scale { .. } => true,
-            Self::Pins { .. } | Self::Back { .. } | Self::Redeploy { .. } | Self::Drift { .. } => {
-                kind != PlanKind::Scale && step.image().is_some() && step.via().is_none()
-            }
+            Self::Pins { .. }
+            | Self::Refresh { .. }
+            | Self::Back { .. }
+            | Self::Redeploy { .. }
+            | Self::Drift { .. } => kind != PlanKind::Scale && step.image().is_some() && step.via().is_none(),
             Self::Finish { .. }
             | Self::Permanent { .. }
             | Self::Deploy { .. }

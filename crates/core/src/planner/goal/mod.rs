@@ -60,7 +60,7 @@ fn add_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             scale::scale(input, draft, &replicas);
         }
         Goal::Deploy { proposal, .. } => deploy::deploy(input, draft, proposal),
-        Goal::Permanent { .. } => {}
+        Goal::Permanent { .. } | Goal::Refresh { .. } => {}
     }
 }
 

@@ -7,14 +7,24 @@ use crate::history::ran_here;
 use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::pinning::{ImageOrigin, effective};
 use crate::pins::{PinDoc, PinScope};
-use crate::plan::{Note, PlanKind, StepAction};
+use crate::plan::{Goal, Note, PlanKind, StepAction};
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::goal::image::{effect, keep, push_step, rebuilt};
 use crate::planner::goal::left_out::{leave_out, pins_without};
 use crate::planner::{Draft, Inputs, check};
 use crate::reference::{ImageRef, is_equivalent};
 use crate::swarm::{EditableFields, GroupKey, Service, admits, candidates, member_of, with_image};
+use crate::world::World;
 use crate::{pinning, pins};
+
+impl Goal {
+    /// Returns the edit of the pins in force that an update of a refresh is; `None` for any other goal.
+    pub fn as_edit(&self, world: &World) -> Option<Self> {
+        let Self::Refresh { group, images } = self else { return None };
+        let in_force = world.pins(group).ok().flatten().unwrap_or_default();
+        Some(pinning::goal(world, group, in_force, images.iter().map(|(name, image)| (name.as_str(), image.as_str()))))
+    }
+}
 
 /// Plans the services whose effective pin differs between the edited document and the one in force.
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {

@@ -175,7 +175,7 @@ fn growth<'a>(
     let (nodes, warning) = replicas::place(service, added, world, loads);
     draft.findings.extend(warning.map(|warning| warning.about(&[service], world)));
     if draft.is_image_gone(input, service) {
-        let message = "the registry does not have its image: a new task starts only where it is cached";
+        let message = "its image cannot be pulled any more: a new task starts only where it is cached";
         let hint = "push the image again, or change to one that exists";
         let subject = member_of(service);
         draft.findings.push(Finding::new(Severity::Warning, Code::DigestGone, subject, message).hint(hint));

@@ -14,6 +14,10 @@ pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.group.kind == GroupKind::Database {
         draft.steps.sort_by_cached_key(|step| (step.member.clone(), step.hosts.clone(), step.name.clone()));
     }
+    if input.is_refresh {
+        // A job on the image of its servers is likely their migration.
+        draft.steps.sort_by_key(|step| !step.is_job());
+    }
     // The members change places with each other; all other services keep theirs.
     for places in databases(input, draft, |_| true) {
         let mut members: Vec<Step> = places.iter().map(|at| draft.steps[*at].clone()).collect();

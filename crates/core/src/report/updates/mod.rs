@@ -6,29 +6,38 @@
 
 mod newer_builds;
 mod newer_tags;
+mod obstacle;
+mod rule;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use self::newer_builds::Subject;
 pub use self::newer_tags::Level;
 use self::newer_tags::NewerTags;
+pub(crate) use self::obstacle::Obstacle;
+use self::obstacle::{PassedOver, Subject};
+pub use self::rule::UpdateRule;
 use crate::history::RolledBack;
 use crate::history::rebuilt::local_name;
 use crate::image::registry::tags::{CommitTags, DateReach};
 use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, Tags, builds_apart};
 use crate::image::version_tags::VersionTags;
-use crate::pinning;
-use crate::plan::{Goal, Rebuilt};
+use crate::plan::Rebuilt;
 use crate::planner::check::data_step::named_product;
 use crate::planner::check::running_image_checks;
 use crate::reference::commit::{DIGITS, shortened};
 use crate::reference::product::release_lines::{changes_data, is_one_way};
 use crate::reference::tag::constancy;
-use crate::reference::{Digest, ImageRef, Platform};
-use crate::swarm::{GroupKey, Node, Service, ServiceId, ServiceMode, admits};
+use crate::reference::{Digest, ImageRef};
+use crate::swarm::safety_labels::UPDATE_LABEL;
+use crate::swarm::{GroupKey, Service, ServiceId};
 use crate::time::{Time, age};
 use crate::world::World;
+
+/// The most newer versions whose ages are read together, to find one that is old enough.
+const AGED: usize = 30;
+
+pub const OLD_BASE: &str = "its base image is outdated";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
@@ -36,6 +45,10 @@ pub struct Offer {
     pub tag: String,
     /// The repository with the tag.
     pub image: String,
+    /// What that names, once it is known.
+    pub(crate) digest: Option<Digest>,
+    /// Set if it was built on the node, and `digest` is its id.
+    pub(crate) is_local: bool,
     /// Its build time, once that was read.
     pub built: Option<Time>,
     /// The short commit that its labels name, if its tag names none.
@@ -58,6 +71,8 @@ impl Offer {
             level,
             tag: tag.to_owned(),
             image,
+            digest: build.map(|build| build.digest.clone()),
+            is_local: false,
             built: build.and_then(|build| build.time),
             commit,
             changes_data: false,
@@ -81,6 +96,8 @@ pub struct Outdated {
     pub moved: Option<bool>,
     /// At most one of each level, the smallest first.
     pub offers: Vec<Offer>,
+    pub(crate) passed_over: Vec<PassedOver>,
+    pub(crate) rule: UpdateRule,
     /// Why newer tags are not known.
     pub unknown: Option<String>,
     /// What was left out and why, and what else is known.
@@ -156,17 +173,6 @@ fn is_word(tag: &str) -> bool {
     !tag.contains(|letter: char| letter.is_ascii_digit())
 }
 
-/// Says why an image is no offer, if its platforms are known not to fit the nodes of a service.
-fn misfit(subject: Subject<'_>, platforms: Option<&[Platform]>) -> Option<&'static str> {
-    let (service, platforms) = (subject.service, platforms?);
-    let nodes = subject.world.candidates(service);
-    let fits = |node: &&Node| platforms.contains(&node.platform);
-    let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
-    let loses_node = needs_all && nodes.iter().any(|node| admits(&service.editable_fields, node) && !fits(node));
-    (loses_node || !(nodes.is_empty() || nodes.iter().any(fits)))
-        .then_some("is not built for the platform of its nodes")
-}
-
 impl Survey {
     pub fn reaching(reach: DateReach) -> Self {
         Self { reach, ..Self::default() }
@@ -174,8 +180,13 @@ impl Survey {
 
     /// Returns what is known to be newer than the image of a service.
     pub fn of(&mut self, service: &Service, world: &World, facts: &Facts) -> Outdated {
+        self.under(UpdateRule::of(service), service, world, facts)
+    }
+
+    /// Does the same under another rule than that of its own labels.
+    pub(crate) fn under(&mut self, rule: UpdateRule, service: &Service, world: &World, facts: &Facts) -> Outdated {
         let (id, name, text) = (service.id.clone(), service.name.clone(), service.image().to_owned());
-        let mut row = Outdated { service: id, name, image: text, ..Outdated::default() };
+        let mut row = Outdated { service: id, name, image: text, rule, ..Outdated::default() };
         let Some(image) = tagged_image(service, world) else {
             row.set_build(Build::of(service.image(), facts).as_ref(), "");
             return Outdated { unknown: Some("the image has no tag".to_owned()), ..row };
@@ -184,7 +195,7 @@ impl Survey {
         let rolled_back = &RolledBack::of(world, &GroupKey::of(service), service);
         let subject = Subject { service, image: &image, rolled_back, world, facts };
         row.base_is_old = running_image_checks::is_described(service.image(), facts)
-            .then(|| running_image_checks::base_is_old(service.image(), facts));
+            .then(|| running_image_checks::old_base(service.image(), facts).is_some());
         row.is_pending = !queries(service, world, facts).is_empty();
         if !row.note_rebuilt(subject) {
             row.note_moved(subject);
@@ -241,7 +252,7 @@ impl Outdated {
     }
 
     fn note_moved(&mut self, subject: Subject<'_>) {
-        let Subject { image, rolled_back, facts, .. } = subject;
+        let Subject { service, image, world, facts, .. } = subject;
         let (tag, text) = (image.tag_or_latest(), image.without_digest());
         let Some(running) = &image.digest else {
             return self.notes.push("it runs by tag only: whether the tag has moved is not known".to_owned());
@@ -253,20 +264,22 @@ impl Outdated {
             Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),
             Fact::Known { value: now, .. } => {
                 self.moved = Some(true);
-                if let Some(reversal) = rolled_back.find(image, Some(now)) {
-                    return self.notes.push(format!("what `{tag}` names now {}", reversal.describe()));
-                }
                 let new = image.pinned(now);
-                self.date_queries.extend(Build::queries([image.text.as_str(), &new], facts));
                 let builds = builds_apart([image.text.as_str(), &new], facts);
                 self.set_build(builds.get(&image.text), tag);
-                let offer = Offer::new(Level::Digest, tag, text.to_owned(), builds.get(&new));
-                if offer.built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
-                    self.notes.push(format!("what `{tag}` names now was built before what runs"));
-                } else if let Some(why) = misfit(subject, builds.get(&new).and_then(|build| build.platforms.as_deref()))
-                {
-                    self.notes.push(format!("what `{tag}` names now {why}"));
-                } else {
+                let name = format!("what `{tag}` names now");
+                let nodes = world.candidates(service);
+                let is_same = builds.get(&image.text).zip(builds.get(&new)).is_some_and(|(old, new)| {
+                    !nodes.is_empty() && nodes.iter().all(|node| old.is_same_for(new, &node.platform))
+                });
+                let offer = Offer {
+                    digest: Some(now.clone()),
+                    ..Offer::new(Level::Digest, tag, text.to_owned(), builds.get(&new))
+                };
+                if is_same {
+                    self.notes.push(format!("{name} is the same image on its nodes"));
+                } else if self.clears(subject, &name, &offer, builds.get(&new)) {
+                    self.date_queries.extend(Build::queries([image.text.as_str(), &new], facts));
                     self.offers.push(offer);
                 }
             }
@@ -290,27 +303,20 @@ impl Outdated {
     }
 
     fn note_newer(&mut self, subject: Subject<'_>, newer: &NewerTags) {
-        let Subject { service, image, rolled_back, facts, .. } = subject;
+        let Subject { service, image, facts, .. } = subject;
         let product = named_product(service, image);
+        if self.rule.min_age.is_some() {
+            let texts: Vec<String> =
+                newer.all.iter().take(AGED).map(|(_, tag)| format!("{}:{tag}", image.repository())).collect();
+            self.date_queries.extend(Build::queries(texts.iter().map(String::as_str), facts));
+        }
         for level in [Level::Patch, Level::Minor, Level::Major] {
             for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
                 let text = format!("{}:{tag}", image.repository());
                 let build = Build::of(&text, facts);
-                let built = build.as_ref().and_then(|build| build.time);
-                let platforms = facts
-                    .image(&text)
-                    .known()
-                    .map(|fact| &fact.platforms)
-                    .or(build.as_ref().map(|build| &build.platforms));
-                if let Some(reversal) = rolled_back
-                    .find(&ImageRef { tag: Some(tag.clone()), ..image.clone() }, facts.digest(&text).as_ref())
-                {
-                    self.notes.push(format!("{tag} {}", reversal.describe()));
-                } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
-                    self.notes.push(format!("{tag} was built before what runs"));
-                } else if let Some(why) = misfit(subject, platforms.and_then(Option::as_deref)) {
-                    self.notes.push(format!("{tag} {why}"));
-                } else {
+                let offer = Offer::new(level, tag, text.clone(), build.as_ref());
+                let offer = Offer { digest: facts.digest(&text).or(offer.digest), ..offer };
+                if self.clears(subject, tag, &offer, build.as_ref()) {
                     let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
                     let is_same = image.digest.is_some() && image.digest == facts.digest(&text);
                     let is_one_way = !is_same
@@ -321,11 +327,7 @@ impl Outdated {
                     } else if is_one_way && !changes_data {
                         self.offer_notes.push(format!("{tag} cannot be undone"));
                     }
-                    self.offers.push(Offer {
-                        changes_data,
-                        is_one_way,
-                        ..Offer::new(level, tag, text, build.as_ref())
-                    });
+                    self.offers.push(Offer { changes_data, is_one_way, ..offer });
                     break;
                 }
             }
@@ -355,7 +357,9 @@ impl Outdated {
         let mut all = Vec::new();
         let risky = self.offers.iter().find(|offer| offer.changes_data);
         all.extend(risky.map(|offer| format!("{} changes the format of the data", offer.tag)));
-        all.extend((self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned()));
+        all.extend((self.base_is_old == Some(true)).then(|| OLD_BASE.to_owned()));
+        all.extend(self.rule.hold().filter(|_| !self.offers.is_empty()).map(|hold| hold.why));
+        all.extend(self.restraint(Level::Minor));
         all.extend_from_slice(&self.offer_notes);
         all.extend_from_slice(&self.notes);
         all
@@ -368,6 +372,33 @@ impl Outdated {
     /// Returns the largest offer up to a level that leaves the data alone.
     pub fn best(&self, most: Level) -> Option<&Offer> {
         self.offers.iter().rfind(|offer| offer.level <= most && !offer.risks_data())
+    }
+
+    /// Returns the best offer that its labels allow, but for an age that is not known yet.
+    pub fn allowed(&self, most: Level) -> Option<&Offer> {
+        self.best(most.min(self.rule.most.unwrap_or(most))).filter(|_| self.rule.hold().is_none())
+    }
+
+    /// Says that a label keeps it below its best offer.
+    pub(crate) fn restraint(&self, most: Level) -> Option<String> {
+        let (limit, best) = (self.rule.most?, self.best(most)?);
+        (best.level > limit).then(|| format!("{} is beyond the label `{UPDATE_LABEL}={}`", best.tag, limit.label()))
+    }
+
+    /// Says why its labels keep an offer up to a level from it.
+    pub fn label_remarks(&self, most: Level) -> Vec<String> {
+        let hold = self.rule.hold().map(|hold| hold.why);
+        let age = self.allowed(most).and_then(|offer| self.lacks_age(offer));
+        hold.into_iter().chain(self.restraint(most)).chain(age).collect()
+    }
+
+    /// Lists the tags up to a level that need a backup first, each with the reason.
+    pub fn data_risks(&self, most: Level) -> impl Iterator<Item = (&str, &'static str)> {
+        self.offers.iter().filter(move |offer| offer.level <= most && offer.risks_data()).map(|offer| {
+            let why =
+                if offer.changes_data { "it changes the data" } else { "it cannot be undone; back up, then pin it" };
+            (offer.tag.as_str(), why)
+        })
     }
 
     /// Returns the queries for the builds of its image and of its offers, where they are not counted as pulls.
@@ -434,19 +465,4 @@ fn counts(rows: &[Outdated], has_current: bool) -> String {
         parts.push(format!("{pending} being looked up"));
     }
     parts.join("; ")
-}
-
-/// Returns the edit of a group's pins that gives these services these images.
-pub fn pinning<'a>(
-    world: &World,
-    group: &GroupKey,
-    in_force: &str,
-    images: impl Iterator<Item = (&'a str, &'a str)>,
-) -> Goal {
-    let pins: Vec<_> = images
-        .filter_map(|(service, image)| Some((pinning::key_for(world, group, service)?, Some(image.to_owned()))))
-        .collect();
-    let mut text = in_force.to_owned();
-    let set = pinning::edit(&mut text, world, group, &pins);
-    Goal::Pins { group: group.clone(), text, set }
 }

@@ -1,26 +1,12 @@
 //! What is newer where no version says so: a later commit, or a local image that was built again.
 
-use super::{Level, Offer, Outdated, Unread, misfit};
+use super::{Level, Offer, Outdated, Subject, Unread};
 use crate::history::rebuilt::local_name;
-use crate::history::{Reversal, RolledBack};
-use crate::image::registry::tags::{CommitTags, Coverage, DateReach};
-use crate::image::registry::{Build, Facts};
+use crate::image::registry::Build;
+use crate::image::registry::tags::{CommitTags, DateReach};
 use crate::plan::Rebuilt;
-use crate::reference::commit::{DIGITS, shortened};
-use crate::reference::{ImageRef, short_named};
-use crate::swarm::Service;
+use crate::reference::short_named;
 use crate::text::command::Command;
-use crate::world::World;
-
-/// A service with what decides whether an image is offered to it.
-#[derive(Clone, Copy)]
-pub(super) struct Subject<'a> {
-    pub service: &'a Service,
-    pub image: &'a ImageRef,
-    pub rolled_back: &'a RolledBack,
-    pub world: &'a World,
-    pub facts: &'a Facts,
-}
 
 impl Outdated {
     pub(super) fn note_later_commit(&mut self, subject: Subject<'_>, commits: &CommitTags, reach: DateReach) {
@@ -37,7 +23,7 @@ impl Outdated {
         self.is_pending |= !self.date_queries.is_empty();
 
         let read = commits.read(facts);
-        let coverage = commits.coverage_of(read.len());
+        let coverage = commits.coverage(facts);
         if coverage.is_some() && reach == DateReach::Usual && facts.reads_dates(&image.host) {
             self.unread.insert(Unread::Dates);
         }
@@ -50,14 +36,14 @@ impl Outdated {
                 build.digest != running.digest && build.time.is_none_or(|time| Some(time) == running.time)
             })
         };
-        if let Some(offer) = offer {
-            let among = |coverage: Coverage| {
-                format!("{} is the {}, out of {}", offer.word(), coverage.describe(), coverage.listed)
-            };
-            self.offer_notes.extend(coverage.map(among));
-            self.offers.push(offer);
+        // The newest of a sample is no offer: a key would take it for the newest of all.
+        if let (Some(offer), None) = (&offer, coverage) {
+            self.offers.push(offer.clone());
         } else if !self.is_pending {
             self.unknown = match (&running, coverage) {
+                (_, Some(coverage)) if let Some(offer) = &offer => {
+                    Some(format!("{} is the {}, out of {}", offer.word(), coverage.describe(), coverage.listed))
+                }
                 _ if facts.counts_pulls(&image.text) => {
                     Some(format!("commits go by their dates, and {} counts each as a pull", image.host))
                 }
@@ -78,13 +64,8 @@ impl Outdated {
 
     /// Returns the offer of a later commit, or notes why there is none.
     fn offer_of(&mut self, subject: Subject<'_>, tag: &str, build: &Build) -> Option<Offer> {
-        let image = ImageRef { tag: Some(tag.to_owned()), ..subject.image.clone() };
-        let reversal = subject.rolled_back.find(&image, Some(&build.digest)).map(Reversal::describe);
-        if let Some(why) = reversal.or_else(|| misfit(subject, build.platforms.as_deref())) {
-            self.notes.push(format!("{} {why}", shortened(tag, DIGITS)));
-            return None;
-        }
-        Some(Offer::new(Level::Commit, tag, format!("{}:{tag}", image.repository()), Some(build)))
+        let offer = Offer::new(Level::Commit, tag, format!("{}:{tag}", subject.image.repository()), Some(build));
+        self.clears(subject, &offer.word(), &offer, Some(build)).then_some(offer)
     }
 
     /// Compares a service with what its node has built under its tag; returns whether it runs such an image.
@@ -100,16 +81,11 @@ impl Outdated {
         let running = rebuilt.replaced_id.as_ref().map_or(service.image(), |id| id.as_str());
         self.date_queries.extend(Build::queries([running], facts));
         self.set_build(Build::of(running, facts).as_ref(), "");
-        match ImageRef::parse(rebuilt.id.as_str()).ok().and_then(|id| subject.rolled_back.find(&id, None)) {
-            Some(reversal) => {
-                self.notes.push(format!("what {} names now {}", short_named(&rebuilt.name), reversal.describe()));
-            }
-            None => self.offers.push(Offer::new(
-                Level::Digest,
-                subject.image.tag_or_latest(),
-                rebuilt.name,
-                Some(&local.build),
-            )),
+        let name = format!("what {} names now", short_named(&rebuilt.name));
+        let offer = Offer::new(Level::Digest, subject.image.tag_or_latest(), rebuilt.name, Some(&local.build));
+        let offer = Offer { digest: Some(rebuilt.id), is_local: true, ..offer };
+        if self.clears(subject, &name, &offer, None) {
+            self.offers.push(offer);
         }
         true
     }

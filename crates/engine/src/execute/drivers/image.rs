@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::refusal;
-use pinnace_core::image::registry::{LocalOrigin, LookupError};
+use pinnace_core::image::registry::LocalOrigin;
 use pinnace_core::plan::{CredentialOrigin, Direction, ImageStep, StepAction, StepState};
 use pinnace_core::planner::check::planned_update;
 use pinnace_core::reference::ImageRef;
@@ -90,7 +90,7 @@ impl SpecEditor for ImageStep {
         let refusal = refusal(&image, why);
         // The operator's credentials are not those of the nodes: they matter only if they are sent with the update.
         let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
-        if *why == LookupError::NotFound || why.is_blocked() || is_ours {
+        if why.prevents_pull() || is_ours {
             return Ok(Some(Problem::new(
                 format!("not started: {}, unlike when the plan was made", refusal.cause),
                 refusal.hint,
@@ -275,15 +275,14 @@ async fn credentials(
     direction: Direction,
 ) -> Result<UpdateCredentials, String> {
     let previous = service.previous.as_ref();
-    let [from, to] = [&step.from, &step.to].map(|end| ImageRef::parse(&end.image).ok().map(|image| image.host));
     match (direction, step.credentials) {
-        // The login of a deploy also serves its way back: the one from before may have expired.
         (_, CredentialOrigin::Operator)
-            if (direction == Direction::Forward || from == to)
+            if (direction == Direction::Forward || step.renews_login())
                 && let Some(login) = cluster.docker.proposed_login(&service.name) =>
         {
             Ok(UpdateCredentials::Operator(login))
         }
+        (Direction::Back, _) if step.renews_login() => Ok(UpdateCredentials::Stored),
         // The previous spec is the one from before our update: the engine keeps the service's own credentials with it. After
         // another tool's post, or a fence, they are lost there, and those in the present spec stay.
         (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)

@@ -38,6 +38,8 @@ pub enum Behaviour {
     NoLayer,
     /// Ignores the stop signal; only SIGKILL stops it.
     Stubborn,
+    /// Runs and logs the same error every second.
+    Erring,
     /// Runs and logs a line at the given interval.
     Chatty(Nanos),
     /// Runs and logs a line of the given number of bytes every ten seconds.
@@ -71,6 +73,7 @@ impl Behaviour {
                 growth: words.next().unwrap_or("0").parse().ok()?,
             },
             "no-stream" => Self::NoStream,
+            "erring" => Self::Erring,
             "no-server" => Self::NoServer,
             "no-replication" => Self::NoReplication,
             "works-for" => Self::WorksFor(nanos(number()??)?),

@@ -57,12 +57,24 @@ pub struct ChangeScreenState {
     pub(crate) named: Option<String>,
     /// The plans of all groups that were applied together with this one, in their order; empty if it is alone.
     pub(crate) batch: Arc<[(ClusterId, Plan)]>,
+    /// The place of its own plan among them.
+    pub(crate) place: usize,
 }
 
 impl ChangeScreenState {
     /// Makes the screen of a change, which follows the step that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
-        Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None, batch: Arc::default() }
+        Self {
+            cluster,
+            group,
+            id,
+            unit: None,
+            failed: None,
+            why: String::new(),
+            named: None,
+            batch: Arc::default(),
+            place: 0,
+        }
     }
 
     /// Returns the newest task of the step in view that has a container, while that step runs here.

@@ -1,12 +1,14 @@
-//! The pin table for all services that have a newer build or version. A marked row has its update as its pin.
+//! The refresh plan: the pin table for all services that have a newer build or version. A marked row has its update as its pin.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::report::updates::{self, Level, Offer, Outdated};
+use pinnace_core::refresh::{self, Refresh};
+use pinnace_core::report::updates::{self, Level};
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
 use ratatui::Frame;
 
@@ -21,6 +23,7 @@ use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
+use crate::prompts::PinTarget;
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
@@ -33,12 +36,19 @@ pub(crate) const ACTIONS: &[Action] =
 
 #[derive(Clone, Debug)]
 pub struct OutdatedState {
-    pub(crate) table: PinTable,
+    table: PinTable,
     summary: String,
     /// The queries for all services. Until the records among them are read, an offer may be one that was rolled back.
     wants: BTreeSet<FactQuery>,
     /// The queries for the dates of commits and moved tags.
     dates: BTreeSet<FactQuery>,
+    /// The images that `pinnace refresh` would take, and the queries whose answers may change that.
+    chosen: BTreeMap<ServiceId, String>,
+    choice_queries: BTreeSet<FactQuery>,
+    /// Set while the marks are that choice, and follow it.
+    follows_choice: bool,
+    /// The services whose rows the operator has set meanwhile.
+    own_marks: BTreeSet<ServiceId>,
     /// Set once the operator has moved the cursor. Until then it is on the first row, which changes while answers come in.
     has_moved: bool,
     is_outdated: bool,
@@ -51,6 +61,10 @@ impl OutdatedState {
             summary: String::new(),
             wants: BTreeSet::new(),
             dates: BTreeSet::new(),
+            chosen: BTreeMap::new(),
+            choice_queries: BTreeSet::new(),
+            follows_choice: false,
+            own_marks: BTreeSet::new(),
             has_moved: false,
             is_outdated: true,
         }
@@ -61,10 +75,13 @@ impl OutdatedState {
         let services = || world.groups().flat_map(|(group, _)| world.members(group));
         self.wants = services().flat_map(|service| updates::queries(service, world, facts)).collect();
         self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
-        let mut all: Vec<Outdated> = services().map(|service| self.table.survey.of(service, world, facts)).collect();
+        let refresh = Refresh::choose(&Vec::from_iter(services()), Level::Patch, &mut self.table.survey, world, facts);
+        let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh;
         self.summary = updates::news(&all);
         self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
-        all.retain(Outdated::has_news);
+        self.dates.extend(wants.iter().chain(&base_queries).filter(|query| facts.is_free(query)).cloned());
+        (self.chosen, self.choice_queries, self.table.remarks) = (chosen, wants, remarks);
+        all.retain(|row| row.has_news() || self.table.remark(&row.name).is_some());
         all.sort_by_key(|row| row.offers.is_empty());
 
         let listed = || all.iter().filter_map(|row| Some((row, world.services.get(&row.service)?)));
@@ -86,6 +103,15 @@ impl OutdatedState {
                 _ => drop(self.table.drafts.insert(group.clone(), fresh())),
             }
         }
+        if self.follows_choice {
+            self.mark_choice(model);
+        }
+    }
+
+    /// Marks a row with the image that the operator has chosen for it.
+    pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
+        self.own_marks.extend(self.table.row().into_iter().flat_map(|row| row.services.clone()));
+        self.table.set_pin(model, target, image);
     }
 
     fn marked(&self) -> impl Iterator<Item = &PinRow> {
@@ -101,19 +127,36 @@ impl OutdatedState {
         }
     }
 
-    /// Lists the rows whose update is a fix or a rebuild.
-    fn fixes(&self) -> impl Iterator<Item = &PinRow> {
-        let is_fix = |offer: &Offer| offer.level <= Level::Patch && !offer.risks_data();
-        self.table.rows.iter().filter(move |row| self.table.offer(row).is_some_and(is_fix))
+    /// Marks the rows that a refresh would update. One that it no longer would loses its mark, unless the operator has set that.
+    fn mark_choice(&mut self, model: &Model) {
+        for row in self.table.rows.clone() {
+            let Some(service) = row.services.first().filter(|service| !self.own_marks.contains(*service)) else {
+                continue;
+            };
+            let pin = self
+                .table
+                .drafts
+                .get(&row.group)
+                .and_then(|text| row.own_pin(&text.doc))
+                .filter(|_| self.table.is_edited(&row));
+            match self.chosen.get(service).cloned() {
+                Some(image) if pin != Some(&image) => self.table.write(model, &row, Some(&image)),
+                None if pin.is_some() => self.unmark(model, &row),
+                _ => {}
+            }
+        }
     }
 
-    fn mark_fixes(&mut self, model: &Model) {
-        let unmarked: Vec<PinRow> = self.fixes().filter(|row| !self.table.is_edited(row)).cloned().collect();
-        if unmarked.is_empty() {
+    /// Marks the choice of a refresh, or removes all marks if that is marked already.
+    fn toggle_choice(&mut self, model: &Model) {
+        let is_open =
+            |row: &PinRow| !self.table.is_edited(row) && row.services.iter().any(|id| self.chosen.contains_key(id));
+        self.follows_choice = self.table.rows.iter().any(is_open);
+        if self.follows_choice {
+            self.own_marks = self.marked().flat_map(|row| row.services.clone()).collect();
+            self.mark_choice(model);
+        } else {
             self.marked().cloned().collect::<Vec<_>>().iter().for_each(|row| self.unmark(model, row));
-        }
-        for row in &unmarked {
-            self.table.pin_offer(model, row);
         }
     }
 
@@ -123,10 +166,12 @@ impl OutdatedState {
         if let Some(row) = self.table.row().filter(|_| self.marked().next().is_none()) {
             table.pin_offer(model, row);
         }
-        let groups: BTreeSet<&GroupKey> =
-            table.rows.iter().filter(|row| table.is_edited(row)).map(|row| &row.group).collect();
-        let goals = groups.into_iter().filter_map(|group| table.goal(&model.clusters[table.cluster].world, group));
-        Intent::Plan(goals.map(|goal| (table.cluster, goal)).collect())
+        let pin = |row: &PinRow| {
+            Some((row.services.first()?.clone(), row.own_pin(&table.drafts.get(&row.group)?.doc)?.to_owned()))
+        };
+        let images = table.rows.iter().filter(|row| table.is_edited(row)).filter_map(pin).collect();
+        let goals = refresh::goals(&model.clusters[table.cluster].world, &images);
+        Intent::Plan(goals.into_iter().map(|goal| (table.cluster, goal)).collect())
     }
 }
 
@@ -168,12 +213,15 @@ impl Screen for OutdatedState {
             || row.is_some_and(|row| !self.table.drafts.contains_key(&row.group));
         match action {
             Action::Open | Action::Plan | Action::Mark | Action::MarkAll if is_reading => Err(Unavailable::Reading),
+            Action::Open | Action::Plan if self.follows_choice && !self.choice_queries.is_empty() => {
+                Err(Unavailable::Reading)
+            }
             Action::Open | Action::Plan => local_if(has_marks || has_update, action, nothing("this row has no update")),
             Action::Mark => local_if(has_update, action, nothing("this row has no update")),
             Action::MarkAll => local_if(
-                has_marks || self.fixes().next().is_some(),
+                has_marks || !self.chosen.is_empty(),
                 action,
-                nothing("no service has a fix or a rebuild"),
+                nothing("no service has a fix or a rebuild that a refresh would take"),
             ),
             Action::Left | Action::Right => local_if(
                 self.table.level_beside(action).is_some(),
@@ -189,10 +237,13 @@ impl Screen for OutdatedState {
 
     fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
         self.has_moved = true;
+        if matches!(action, Action::Mark | Action::Left | Action::Right) {
+            self.own_marks.extend(self.table.row().into_iter().flat_map(|row| row.services.clone()));
+        }
         match (action, self.table.row().cloned()) {
             (Action::Open | Action::Plan, _) => return ActionOutcome::Then(self.plan(model)),
             (Action::Details, _) => return ActionOutcome::show(table::view::details(model, &self.table)),
-            (Action::MarkAll, _) => self.mark_fixes(model),
+            (Action::MarkAll, _) => self.toggle_choice(model),
             (Action::Mark, Some(row)) => {
                 if self.table.is_edited(&row) {
                     self.unmark(model, &row);
@@ -209,7 +260,7 @@ impl Screen for OutdatedState {
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
         let counts = table::view::counts(&self.table);
         let note = if counts.is_empty() { styled(StyleRole::Text, &self.summary) } else { dotted(counts) };
-        table::view::view(frame, model, &self.table, &Title::new("Updates").with_note(note));
+        table::view::view(frame, model, &self.table, &Title::new("Refresh").with_note(note));
     }
 
     fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
@@ -247,6 +298,7 @@ impl Screen for OutdatedState {
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
         let facts = &model.clusters[self.table.cluster].facts;
         let mut wants: BTreeSet<FactQuery> = self.wants.iter().chain(&self.dates).cloned().collect();
+        wants.extend(self.choice_queries.iter().filter(|_| self.follows_choice).cloned());
         let selected = self.table.row().filter(|_| self.has_moved || self.wants.is_empty());
         if let Some((row, outdated)) = selected.and_then(|row| Some((row, self.table.outdated(row)?))) {
             wants.extend(outdated.version_queries.iter().cloned());

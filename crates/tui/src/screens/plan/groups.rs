@@ -1,7 +1,7 @@
 //! The plans of one action on services of several groups, in one cluster or in several. Each group has its own claim, record
 //! and way back, so it has its own plan; they are shown and decided together.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::plan::Plan;
@@ -148,7 +148,7 @@ impl PlanState {
     }
 
     /// Returns the plans that applying carries out, each on its own, in their order.
-    pub(crate) fn into_applied(mut self) -> VecDeque<Self> {
+    pub(crate) fn into_applied(mut self) -> Vec<Self> {
         let others = std::mem::take(&mut self.others);
         let all = others.before.into_iter().chain([self]).chain(others.after);
         all.filter(|plan| !plan.is_left_out()).collect()

@@ -325,7 +325,7 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     // The present image only says whether another one is the same build: what is known of it is good enough.
     let present = draft.plan.steps.iter().filter_map(Step::service).map(|of| &of.from.image);
     images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
-    if let Goal::Pins { group, text, .. } = goal {
+    if let Goal::Pins { group, text, .. } = goal.as_edit(&one.world).as_ref().unwrap_or(goal) {
         images.extend(check::images(group, &pinnace_core::pins::read(text), &one.world, &one.facts).into_keys());
     }
     for image in images {
@@ -664,7 +664,9 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
     }
     let count = screen.each().map(|plan| plan.shown.plan.active().count()).sum();
     let what = if screen.has_others() {
-        format!("{} groups, one after another", screen.each().filter(|plan| !plan.is_left_out()).count())
+        let noun = if screen.shown.plan.refresh { "update" } else { "group" };
+        let count = screen.each().filter(|plan| !plan.is_left_out()).count();
+        format!("{count} {}, one after another", plural(count, noun))
     } else {
         screen.shown.plan.aim()
     };

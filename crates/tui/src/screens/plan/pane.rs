@@ -8,7 +8,8 @@ use pinnace_core::plan::{Detail, ImageStep, Impact, Plan, Rank, Step};
 use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::Naming;
-use pinnace_core::text::name_list::plural;
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::{first_names, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 
@@ -48,9 +49,7 @@ impl<'a> PlanPane<'a> {
             page.pane.paragraph(role, text);
         }
         page.add_findings(model, screen, |finding| finding.severity != Severity::Info);
-        for plan in screen.each() {
-            add_risks(&mut page.pane, model, screen, plan);
-        }
+        add_risks(&mut page.pane, model, screen);
         page.urgent_lines = page.pane.lines.len();
 
         if let Some(step) = step {
@@ -122,17 +121,30 @@ fn decisions(screen: &PlanState) -> StyledText {
     dotted(parts)
 }
 
-/// Adds the risks of all steps of a plan, except an outage: its row says all that there is to say.
-fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, state: &PlanState) {
-    let plan = state.in_its_turn();
-    let group = model.name_of(state.cluster, &plan.group);
-    for note in plan.document(Detail::Brief, Naming::Short).notes {
-        if note.rank == Rank::Risk && note.impact != Some(Impact::Down) {
-            // The notes of several steps name their services.
-            let needs_group = screen.clusters().len() > 1 || (screen.has_others() && plan.active().nth(1).is_none());
-            let text = if needs_group { format!("{group}: {}.", note.text) } else { sentence::statement(&note.text) };
-            pane.item(StyleRole::Waiting, "!", &styled(StyleRole::Waiting, text));
-        }
+/// Adds the risks of all steps, each once, except an outage: its row says all that there is to say.
+fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
+    let mut risks = Vec::new();
+    for state in screen.each() {
+        let plan = state.in_its_turn();
+        let steps: Vec<&Step> = plan.active().map(|(_, step)| step).collect();
+        // The notes of several steps name their services.
+        let subject = match steps[..] {
+            _ if screen.clusters().len() > 1 => model.name_of(state.cluster, &plan.group),
+            [step] if screen.has_others() => clean(&step.name),
+            _ => String::new(),
+        };
+        let notes = plan.document(Detail::Brief, Naming::Short).notes.into_iter();
+        let notes = notes.filter(|note| note.rank == Rank::Risk && note.impact != Some(Impact::Down));
+        risks.extend(notes.map(|note| (note.text, subject.clone())));
+    }
+    for (text, mut subjects) in grouped_as_met(risks) {
+        subjects.retain(|subject| !subject.is_empty());
+        let text = if subjects.is_empty() {
+            sentence::statement(&text)
+        } else {
+            format!("{}: {text}.", first_names(&subjects))
+        };
+        pane.item(StyleRole::Waiting, "!", &styled(StyleRole::Waiting, text));
     }
 }
 
@@ -202,15 +214,16 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
     if !chosen.is_empty() {
         notes.push(format!("Options: {}", chosen.join(", ")));
     }
-    for state in screen.each() {
-        let plan = &state.shown.plan;
-        let of = if screen.has_others() {
-            format!(" of {}", model.name_of(state.cluster, &plan.group))
-        } else {
-            String::new()
-        };
-        notes.extend(pin_changes::describe(plan).map(|changes| format!("Pins{of} afterwards: {changes}")));
-    }
+    let pins = screen.each().filter_map(|state| {
+        let name = model.name_of(state.cluster, state.goal.group());
+        Some((
+            if screen.has_others() { format!(" of {name}") } else { String::new() },
+            pin_changes::describe(&state.shown.plan)?,
+        ))
+    });
+    notes.extend(
+        grouped_as_met(pins).into_iter().map(|(of, changes)| format!("Pins{of} afterwards: {}", changes.join(", "))),
+    );
     if !screen.why.is_empty() {
         notes.push(format!("Reason: {}", clean(&screen.why)));
     }

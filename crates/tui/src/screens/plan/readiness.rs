@@ -83,7 +83,7 @@ fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
 fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     let group = &screen.shown.plan.group;
     let is_known = || model.clusters[screen.cluster].world.has_control_plane(group) || screen.is_delegated();
-    if !matches!(screen.goal, Goal::Pins { .. }) {
+    if !matches!(screen.goal, Goal::Pins { .. } | Goal::Refresh { .. }) {
         Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
     } else if group.kind == GroupKind::Database && is_known() {
         Ok(())

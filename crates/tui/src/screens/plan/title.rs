@@ -16,7 +16,9 @@ pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     let plans: Vec<&Plan> = screen.each().map(|plan| &plan.shown.plan).collect();
     let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
     let steps = plans.iter().flat_map(|plan| &plan.steps);
-    let time = if screen.has_others() { String::new() } else { duration(model, screen) };
+    let applied: Vec<&Plan> = plans.iter().copied().filter(|plan| plan.active().next().is_some()).collect();
+    let time = Plan::describe_total(&applied, model.config.settings.settle());
+    let time = time.filter(|_| !screen.has_others() || screen.shown.plan.refresh).unwrap_or_default();
     let note = match staleness(model, worst) {
         Some(text) => vec![text],
         None => dotted([
@@ -31,6 +33,8 @@ pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
 /// Describes one of several plans, behind the name of its group.
 pub(super) fn of_group(model: &Model, plan: &PlanState) -> StyledText {
     match staleness(model, plan) {
+        // The heading may be that of several updates.
+        _ if plan.shown.plan.refresh => Vec::new(),
         Some(text) => vec![text],
         None if plan.is_left_out() => styled(StyleRole::Dim, plan.shown.plan.headline()),
         None => styled(StyleRole::Dim, duration(model, plan)),

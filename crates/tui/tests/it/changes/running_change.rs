@@ -334,6 +334,7 @@ fn a_pause_names_what_else_needs_attention() {
         let value = Some(pinnace_core::image::registry::LocalImage {
             origin: pinnace_core::image::registry::LocalOrigin::Registry,
             build,
+            contents: Vec::new(),
         });
         let learned = FactUpdate::Local(asked, Fact::Known { value, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });

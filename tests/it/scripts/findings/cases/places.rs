@@ -143,6 +143,20 @@ pub(super) const ALL: &[Case] = &[
         before: &["meddle kiosk r.example:5000/shop/web:1.32.0", "wait 600", "remove desk_store", "wait 10"],
         ..BROKEN_ROOT
     },
+    Case {
+        code: "other-updater",
+        weight: "info",
+        group: "site",
+        world: "[[image]]\nref = 'r.example:5000/site:latest'\n\
+            [[image]]\nref = 'r.example:5000/site:latest'\nsalt = 'new'\nlater = true\n\
+            [[image]]\nref = 'r.example:5000/shepherd:1.8.1'\n\
+            [[service]]\nname = 'site'\nimage = 'r.example:5000/site:latest'\npinned = true\n\
+            [[service]]\nname = 'shepherd'\nimage = 'r.example:5000/shepherd:1.8.1'\nenv = ['DOCKER_HOST=tcp://proxy:2375']\n",
+        before: &["redeploy site --newest --ack"],
+        at: At::Back,
+        fine: "",
+        ..CASE
+    },
     Case { code: "no-way-back", weight: "info", group: "lone", at: At::Back, fine: "", ..CASE },
     Case {
         code: "roles-unknown",

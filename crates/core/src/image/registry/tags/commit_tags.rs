@@ -6,13 +6,17 @@ use crate::image::registry::{Build, FactQuery, Facts};
 use crate::reference::ImageRef;
 use crate::reference::commit::{CommitForm, commit_in, names_version};
 
-/// The most dates of a repository that are read unasked, beside those of what ran and what is in sight. A cache in front of Docker Hub
-/// hides that each counts as a pull, of which an anonymous address has 100.
-const UNASKED: usize = 30;
+/// The number of dates in a sample, beside those of what ran and what is in sight.
+const SAMPLE: usize = 30;
+/// The most dates of a repository that are read unasked. The cache on disk holds not many more.
+const UNASKED: usize = 1000;
 
+/// How many dates are read, where the registry does not say that it counts pulls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateReach {
     None,
+    Sample,
+    /// All that cost nothing.
     #[default]
     Usual,
     All,
@@ -61,6 +65,11 @@ impl CommitTags {
     pub fn queries(&self, reach: DateReach, facts: &Facts) -> BTreeSet<FactQuery> {
         let most = match reach {
             DateReach::None => 0,
+            DateReach::Sample => SAMPLE,
+            // A mirror hides that each counts as a pull, of which an anonymous address has 100.
+            DateReach::Usual if ImageRef::parse(&self.repository).is_ok_and(|image| image.host == "docker.io") => {
+                SAMPLE
+            }
             DateReach::Usual => UNASKED,
             DateReach::All => usize::MAX,
         };
@@ -87,13 +96,12 @@ impl CommitTags {
         found
     }
 
-    /// Returns how many of them these are; `None` if they are all.
-    pub(crate) fn coverage_of(&self, read: usize) -> Option<Coverage> {
-        (read < self.references.len()).then_some(Coverage { read, listed: self.references.len() })
-    }
-
+    /// Returns how many of them were read; `None` if that are all. A tag whose image is damaged has no date to wait for.
     pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
-        self.coverage_of(self.read(facts).len())
+        let (read, listed) = (self.read(facts).len(), self.references.len());
+        let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_pass());
+        (read < listed && read + self.references.iter().filter(is_damaged).count() < listed)
+            .then_some(Coverage { read, listed })
     }
 }
 

@@ -90,6 +90,12 @@ pub enum CredentialOrigin {
 }
 
 impl ImageStep {
+    /// Returns whether it sends a login that also serves its way back. The one from before may have expired.
+    pub fn renews_login(&self) -> bool {
+        let host = |end: &SpecImage| crate::reference::ImageRef::parse(&end.image).ok().map(|image| image.host);
+        self.credentials == CredentialOrigin::Operator && host(&self.from) == host(&self.to)
+    }
+
     /// Returns whether a service still has the hold of this step, and no other tool's deploy.
     pub fn holds(&self, service: &crate::swarm::Service) -> bool {
         service.is_held() && service.image() == self.to.image

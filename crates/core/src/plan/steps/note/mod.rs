@@ -127,6 +127,11 @@ pub(crate) enum Note {
         age: Duration,
         by: Duration,
     },
+    NewestOfSample {
+        name: String,
+        read: usize,
+        listed: usize,
+    },
     Commits {
         address: String,
         is_back: bool,
@@ -392,6 +397,7 @@ impl Note {
             | Self::SameBuild { .. }
             | Self::TagMoved(_)
             | Self::BuildMoved { .. }
+            | Self::NewestOfSample { .. }
             | Self::Commits { .. }
             | Self::Rebuilt(_)
             | Self::KeepsBuild(_)

@@ -81,6 +81,7 @@ impl Note {
             Self::SameBuild { old_tag, tag } => format!("`{tag}` is the same image as `{old_tag}`: only the name changes"),
             Self::BuildMoved { tag, from, to } => format!("`{tag}` moves from {} to {}", face(from), face(to)),
             Self::OlderBuild { name, age: own, by } => format!("{name} is an older build: it was built {} ago, {} before what runs", age(*own), age(*by)),
+            Self::NewestOfSample { name, read, listed } => format!("{name} is the newest of {read} read, out of {listed}: others may be newer"),
             Self::Commits { address, is_back: false } => format!("the commits that it brings: {address}"),
             Self::Commits { address, is_back: true } => format!("the commits that it takes out: {address}"),
             Self::Rebuilt(tag) => format!("{tag} was built again on its node; the service gets the new build by its id"),

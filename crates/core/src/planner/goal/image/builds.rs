@@ -22,7 +22,7 @@ fn near_witness<'a>(input: &Inputs<'a>, service: &Service) -> Option<&'a Task> {
 /// Returns the digests that the build of a service without a digest is known to have in its repository.
 fn running_digests(input: &Inputs<'_>, service: &Service, image: &ImageRef) -> Vec<Digest> {
     let names = near_witness(input, service).and_then(|task| input.facts.build(&task.id).known());
-    let names = names.into_iter().flatten().filter_map(|name| ImageRef::parse(name).ok());
+    let names = names.into_iter().flat_map(|build| &build.names).filter_map(|name| ImageRef::parse(name).ok());
     names.filter(|name| name.same_repository(image)).filter_map(|name| name.digest).collect()
 }
 

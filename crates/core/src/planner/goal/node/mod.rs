@@ -143,7 +143,7 @@ pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut T
         && draft.is_image_gone(input, service)
         && !landings(input.world, &task.group, service, service.image()).iter().any(has_image)
     {
-        let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
+        let why = "its image cannot be pulled any more, and no other node is known to have it".to_owned();
         (task.fate, task.why) = (TaskFate::MayStrand, why);
     }
 }

@@ -84,8 +84,12 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Text, &format!("Now {running}."), lines);
         }
         let local = find(&self.model.clusters[self.screen.cluster].local_changes, &self.screen.id);
-        if let Some(rest) = local.and_then(|local| local.not_applied.as_ref()) {
-            self.say(StyleRole::Warning, &format!("Not applied to {}.", clean(rest)), lines);
+        for (severity, text) in local.iter().flat_map(|local| &local.queue_end) {
+            self.say(
+                if *severity == Severity::Info { StyleRole::Text } else { StyleRole::Warning },
+                &clean(text),
+                lines,
+            );
         }
         self.attention(&self.touched().collect(), lines);
         for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {

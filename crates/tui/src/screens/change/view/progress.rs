@@ -9,7 +9,6 @@ use pinnace_core::time::age;
 use super::ChangeView;
 use crate::config::StyleRole;
 use crate::model::changes::{ChangeKey, ChangeStage, LocalChange};
-use crate::model::clusters::ClusterId;
 use crate::screens::change::{ChangeScreenState, ShownChange, shown};
 use crate::widgets::pane::Title;
 use crate::widgets::step_table::{self, StepPlace, StepStatus, StepTable};
@@ -49,10 +48,7 @@ impl ChangeView<'_> {
     }
 
     pub(super) fn cursor(&self) -> StepPlace {
-        let is_own =
-            |(cluster, plan): &(ClusterId, Plan)| *cluster == self.screen.cluster && plan.group == self.screen.group;
-        let plan = self.screen.batch.iter().position(is_own).unwrap_or(0);
-        StepPlace { plan, step: self.focus().unwrap_or(0), part: None }
+        StepPlace { plan: self.screen.place, step: self.focus().unwrap_or(0), part: None }
     }
 
     pub(super) fn title(&self) -> Title {

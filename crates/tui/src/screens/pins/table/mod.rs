@@ -11,6 +11,7 @@ use pinnace_core::pinning;
 use pinnace_core::pins::PinScope;
 use pinnace_core::plan::Goal;
 use pinnace_core::reference::ImageRef;
+use pinnace_core::refresh::{Remark, RemarkKind};
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
@@ -36,6 +37,8 @@ pub struct PinTable {
     pub(super) survey: Survey,
     /// What is newer, by the first service of a row.
     pub(super) newer: BTreeMap<ServiceId, Outdated>,
+    /// What a refresh says of the services that it does not update.
+    pub(super) remarks: Vec<Remark>,
     /// The largest update that is offered unless the operator chooses another.
     usual_level: Level,
     /// The levels that the operator chose.
@@ -51,6 +54,7 @@ impl PinTable {
             scroll: ListState::default(),
             survey: Survey::default(),
             newer: BTreeMap::new(),
+            remarks: Vec::new(),
             usual_level,
             levels: BTreeMap::new(),
         }
@@ -78,6 +82,13 @@ impl PinTable {
 
     pub(super) fn outdated(&self, row: &PinRow) -> Option<&Outdated> {
         self.newer.get(row.services.first()?)
+    }
+
+    /// Returns the weightiest reason why a refresh leaves a service, by its name, as it is.
+    pub(super) fn remark(&self, service: &str) -> Option<&Remark> {
+        self.remarks
+            .iter()
+            .find(|remark| remark.kind != RemarkKind::Note && remark.services.iter().any(|name| name == service))
     }
 
     /// Returns the update that a key would pin: the operator's, else the newest up to the usual level, else the smallest.

@@ -13,8 +13,9 @@ use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::pinning::{ImageOrigin, effective, with_cleared_spec_pins};
 use pinnace_core::pins::{self, MANIFEST, PinDoc};
 use pinnace_core::reference::{ImageRef, short};
+use pinnace_core::refresh::RemarkKind;
 use pinnace_core::report::summary::Status;
-use pinnace_core::report::updates::{Level, Offer, Unread, describe_build};
+use pinnace_core::report::updates::{Level, OLD_BASE, Offer, Unread, describe_build};
 use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
@@ -133,6 +134,10 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         None => offer.map(|offer| styled(StyleRole::Dim, format!("({})", name_of(offer)))).unwrap_or_default(),
     };
     let (sign, brief) = check.map(|check| (styled(check.role, check.sign), styled(check.role, check.brief))).unzip();
+    let remark =
+        table.outdated(row).and_then(|outdated| table.remark(&outdated.name)).filter(|_| !table.is_edited(row));
+    let sign = sign.or(remark.map(|_| styled(StyleRole::Dim, "-")));
+    let brief = brief.or(remark.map(|remark| styled(StyleRole::Dim, remark.kind.label())));
     let offers = if newest == NewestPlace::Column { offers(table, row, false) } else { Vec::new() };
     Row {
         mark: table.is_edited(row).then_some((StyleRole::Accent, symbols::MARK)),
@@ -330,6 +335,16 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     );
     // They say why a newer tag is not offered.
     let mut remarks = outdated.remarks();
+    if let Some(remark) = table.remark(&outdated.name) {
+        remarks.retain(|text| !remark.text.ends_with(text) && (remark.kind != RemarkKind::Base || text != OLD_BASE));
+        // Its mark takes an update here.
+        let hint = if remark.hint.is_empty() || remark.hint.command().is_some() {
+            String::new()
+        } else {
+            format!("; {}", remark.hint)
+        };
+        facts.push(LabelledText::new(remark.kind.label(), StyleRole::Text, clean(&format!("{}{hint}", remark.text))));
+    }
     if outdated.unread.contains(&Unread::Dates) && !outdated.is_pending {
         remarks.extend(key(Action::Refresh).map(|key| format!("{key} reads the dates of all commits")));
     }

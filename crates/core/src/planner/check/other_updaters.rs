@@ -1,0 +1,94 @@
+//! Shepherd and Gantry give each service the build that its tag names, and so undo a rollback to an earlier build of that tag.
+
+use crate::finding::{Code, Severity};
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{ImageRef, without_digest};
+use crate::swarm::{Service, ServiceMode};
+use crate::text::command::Command;
+use crate::text::{Hint, quoted};
+use crate::timeline::SCHEDULER_LABEL;
+
+/// The label by which a service opts out of Gantry, unless that has other filters.
+const GANTRY_EXCLUDED: &str = "gantry.services.excluded";
+
+#[derive(Clone, Copy, PartialEq, Eq, derive_more::Display)]
+enum Updater {
+    Shepherd,
+    Gantry,
+}
+
+impl Updater {
+    /// Recognizes one that runs, or is scheduled. Other programs have these names too, and cannot reach the engine.
+    fn of(service: &Service) -> Option<Self> {
+        let names = &service.names;
+        let reaches_engine = names.mounts.iter().any(|mount| mount.contains("docker.sock"))
+            || names.environment.iter().any(|name| name == "DOCKER_HOST");
+        if !reaches_engine || !(is_scheduled(service) || keeps_running(service)) {
+            return None;
+        }
+        match ImageRef::parse(service.image()).ok()?.name() {
+            "shepherd" | "shepherd-go" => Some(Self::Shepherd),
+            "gantry" => Some(Self::Gantry),
+            _ => None,
+        }
+    }
+
+    fn spares(self, service: &Service) -> bool {
+        self == Self::Gantry && service.label(GANTRY_EXCLUDED) == Some("true")
+    }
+}
+
+fn is_scheduled(service: &Service) -> bool {
+    service.label(SCHEDULER_LABEL) == Some("true")
+}
+
+fn keeps_running(service: &Service) -> bool {
+    service.mode != ServiceMode::Replicated(0) && !service.mode.is_job()
+}
+
+fn how_to_stop(updater: &Service) -> Hint {
+    let name = quoted(&updater.name);
+    let command = match updater.mode {
+        _ if is_scheduled(updater) => {
+            Command::Line(format!("docker service update -d --label-add {SCHEDULER_LABEL}=false {name}"))
+        }
+        // The key of the console would scale the selected service.
+        ServiceMode::Replicated(_) => Command::Line(Command::Scale(updater.name.clone(), 0).line()),
+        _ => Command::Line(format!("docker service rm {name}")),
+    };
+    command + " stops it"
+}
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let goes_back = input.is_rollback() || input.restores_release();
+    if !goes_back && !input.is_refresh {
+        return checked;
+    }
+    let updaters: Vec<(Updater, &Service)> =
+        input.world.services.values().filter_map(|service| Some((Updater::of(service)?, service))).collect();
+    for step in draft.steps.iter().filter(|step| step.action.is_active() && !updaters.is_empty()) {
+        let Some((image, service)) = step.image().zip(input.service(step)) else { continue };
+        // A refresh that fails returns to where it began.
+        let (earlier, later) = if goes_back { (&image.to, &image.from) } else { (&image.from, &image.to) };
+        let Ok(kept) = ImageRef::parse(&earlier.image) else { continue };
+        let tag = kept.without_digest();
+        let named =
+            input.facts.digest(tag).or_else(|| later.digest.clone().filter(|_| without_digest(&later.image) == tag));
+        if kept.digest.is_none() || named.is_none() || named == kept.digest {
+            continue;
+        }
+        for (kind, updater) in updaters.iter().filter(|(kind, _)| !kind.spares(service)) {
+            let message = format!(
+                "{kind} ({}) may undo a rollback to the earlier build of `{}`",
+                updater.name,
+                kept.tag_or_latest()
+            );
+            checked
+                .findings
+                .push(about(service, Severity::Info, Code::OtherUpdater, message).hint(how_to_stop(updater)));
+        }
+    }
+    checked
+}

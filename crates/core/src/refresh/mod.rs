@@ -1,0 +1,263 @@
+//! The choice of a refresh: which services get which images, and what is said of the others. Verb and console both ask here.
+//!
+//! Nobody may be watching, so it takes only what it can judge and take back. What it leaves out is always listed.
+
+mod remark;
+mod units;
+mod vetting;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+pub use self::remark::{Remark, RemarkKind};
+pub use self::units::goals;
+use self::units::units;
+pub use self::vetting::{holding_slips, objection, risks_data};
+use crate::history::RolledBack;
+use crate::image::registry::{Build, FactQuery, Facts, is_answered};
+use crate::plan::Plan;
+use crate::planner::check::running_image_checks;
+use crate::reference::{ImageRef, digest_of, without_digest};
+use crate::report::updates::{self, Level, Obstacle, Offer, Outdated, Survey, UpdateRule};
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, ServiceId};
+use crate::text::command::{Command, Flag};
+use crate::text::hint::Hint;
+use crate::text::name_list::counted;
+use crate::time::Time;
+use crate::timeline::Workload;
+use crate::world::World;
+
+/// The most requests of a registry's allowance that the look at one update costs: an index and a manifest of each image.
+const PULLS: u64 = 4;
+
+#[derive(Clone, Debug, Default)]
+pub struct Refresh {
+    /// What is newer than each service, under the labels of all that move with it.
+    pub rows: Vec<Outdated>,
+    /// The images that services are to get.
+    pub chosen: BTreeMap<ServiceId, String>,
+    pub remarks: Vec<Remark>,
+    /// The queries whose answers may change the choice.
+    pub wants: BTreeSet<FactQuery>,
+    /// The queries for outdated base images, which change no choice.
+    pub base_queries: BTreeSet<FactQuery>,
+}
+
+struct Chooser<'a> {
+    world: &'a World,
+    facts: &'a Facts,
+    level: Level,
+    /// All services of the swarm by their image without its digest.
+    by_image: BTreeMap<&'a str, Vec<&'a Service>>,
+    /// What went back in those, once it was needed.
+    reversals: BTreeMap<&'a str, Vec<(&'a Service, RolledBack)>>,
+    /// The requests that are spoken for, by registry.
+    spent: BTreeMap<String, u64>,
+    found: Refresh,
+}
+
+impl Refresh {
+    /// Chooses for these services, which are in the order of their groups.
+    pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
+        let mut by_image: BTreeMap<&str, Vec<&Service>> = BTreeMap::new();
+        for service in world.services.values() {
+            by_image.entry(without_digest(service.image())).or_default().push(service);
+        }
+        let (reversals, spent, found) = Default::default();
+        let mut chooser = Chooser { world, facts, level, by_image, reversals, spent, found };
+        for unit in units(world, services) {
+            let rule = unit.iter().map(|service| UpdateRule::of(service)).fold(UpdateRule::default(), UpdateRule::with);
+            let rows: Vec<Outdated> =
+                unit.iter().map(|service| survey.under(rule.clone(), service, world, facts)).collect();
+            chooser.consider(&unit, &rows);
+            chooser.found.rows.extend(rows);
+        }
+        let places: BTreeMap<&ServiceId, usize> = services.iter().map(|service| &service.id).zip(0..).collect();
+        chooser.found.rows.sort_by_key(|row| places.get(&row.service));
+        chooser.found.remarks = Remark::gathered(chooser.found.remarks);
+        chooser.found
+    }
+}
+
+impl<'a> Chooser<'a> {
+    fn consider(&mut self, unit: &[&'a Service], rows: &[Outdated]) {
+        if let Some((holder, hold)) = unit.iter().find_map(|service| Some((service, UpdateRule::of(service).hold()?))) {
+            let text = if unit.len() > 1 { format!("{}: {}", holder.name, hold.why) } else { hold.why };
+            return self.say(RemarkKind::Held, unit, text, hold.hint);
+        }
+        let mut moves = Vec::new();
+        for (service, row) in unit.iter().zip(rows) {
+            self.found.wants.extend(updates::queries(service, self.world, self.facts));
+            self.found.wants.extend(row.date_queries.iter().cloned());
+            self.remark_on(service, row);
+            moves.extend(row.allowed(self.level).map(|offer| (*service, row, offer)));
+        }
+
+        let objection = moves.iter().find_map(|(service, row, offer)| self.objection(unit, rows, service, row, offer));
+        if let Some((kind, text, hint)) = objection {
+            self.say(kind, unit, text, hint);
+            moves.clear();
+        }
+        for (service, _, offer) in &moves {
+            self.found.chosen.insert(service.id.clone(), offer.image.clone());
+        }
+        for service in unit.iter().filter(|service| moves.iter().all(|(moved, ..)| moved.id != service.id)) {
+            self.note_base(service);
+        }
+    }
+
+    /// Returns why a service does not get its offer, nor do the others of its unit.
+    fn objection(
+        &mut self,
+        unit: &[&'a Service],
+        rows: &[Outdated],
+        service: &'a Service,
+        row: &Outdated,
+        offer: &Offer,
+    ) -> Option<(RemarkKind, String, Hint)> {
+        let by_hand = || Command::Apply(service.name.clone(), vec![Flag::Pin(offer.tag.clone())]) + " takes it anyway";
+        if let Some(why) = why_unjudged(self.world, unit) {
+            return Some((RemarkKind::LeftOut, format!("{}: {why}", offer.name()), by_hand()));
+        }
+        if !self.read_details(row, offer) {
+            let host = ImageRef::parse(&offer.image).map(|image| image.host).unwrap_or_default();
+            return Some((
+                RemarkKind::Waits,
+                format!("{host} has few pulls left, which the nodes may need"),
+                Hint::default(),
+            ));
+        }
+        if let Some(why) = self.why_taken_back(service, row, offer) {
+            return Some((RemarkKind::LeftOut, why, by_hand()));
+        }
+        let of_others = rows.iter().flat_map(|other| other.passed_over.iter().map(move |passed| (other, passed)));
+        if let Some((other, passed)) = of_others.into_iter().find(|(_, passed)| passed.offer.image == offer.image) {
+            return Some((RemarkKind::LeftOut, format!("for {}, {}", other.name, passed.text), by_hand()));
+        }
+        row.lacks_age(offer).map(|why| (RemarkKind::Waits, why, by_hand()))
+    }
+
+    /// Asks for what is not known of an offer yet; returns false if that would cost pulls which the nodes may need.
+    fn read_details(&mut self, row: &Outdated, offer: &Offer) -> bool {
+        let wants = if offer.is_local { BTreeSet::new() } else { row.detail_queries([offer].into_iter(), self.facts) };
+        if let Ok(ImageRef { host, .. }) = ImageRef::parse(&offer.image)
+            && let Some(allowance) = self.facts.allowance(&host)
+            && !wants.is_subset(&self.found.wants)
+        {
+            let spent = self.spent.entry(host).or_default();
+            if !allowance.can_spare(*spent + PULLS) {
+                return false;
+            }
+            *spent += PULLS;
+        }
+        self.found.wants.extend(wants);
+        true
+    }
+
+    /// Looks for a sign that somebody, or a failure, has decided against an offer: in any service that runs the same image.
+    fn why_taken_back(&mut self, service: &'a Service, row: &Outdated, offer: &Offer) -> Option<String> {
+        let (world, image) = (self.world, without_digest(service.image()));
+        let alike = self.by_image.get(image)?;
+        let wants = &mut self.found.wants;
+        let reversals = self.reversals.entry(image).or_insert_with(|| {
+            for other in alike {
+                wants.extend(RolledBack::queries(world, &GroupKey::of(other)));
+                wants.extend(RolledBack::task_query(world, other));
+            }
+            alike.iter().map(|other| (*other, RolledBack::of(world, &GroupKey::of(other), other))).collect()
+        });
+        if let Some((other, how)) = reversals.iter().find_map(|(other, back)| Some((other, offer.reversal(back)?))) {
+            return Some(format!("in {}, {} {how}", other.name, offer.name()));
+        }
+
+        // Otherwise each run would try the next lower version.
+        let mut larger = row.passed_over.iter().filter(|passed| passed.obstacle == Obstacle::WentBack);
+        let since: Option<Time> = service.last_update();
+        if let Some(passed) = larger.find(|passed| (offer.level..=self.level).contains(&passed.offer.level))
+            && offer.built <= since
+        {
+            return Some(format!("{} is not tried instead of {}", offer.name(), passed.offer.name()));
+        }
+        let before = &service.previous.as_ref()?.image;
+        let had_it = match digest_of(before).zip(offer.digest.as_ref()) {
+            Some((had, offered)) => had == *offered,
+            None => offer.level != Level::Digest && without_digest(before) == offer.image,
+        };
+        had_it.then(|| format!("it had {}, until that was replaced by what runs", offer.name()))
+    }
+
+    /// Says what a service does not get although it is newer, and what is not known.
+    fn remark_on(&mut self, service: &'a Service, row: &Outdated) {
+        let (unit, level) = (&[service], self.level);
+        let taken = row.allowed(level).map(|offer| offer.level);
+        // Of a level that is passed over as a whole, the newest stands for all.
+        let passed =
+            row.passed_over.iter().filter(|passed| passed.offer.level <= level && Some(passed.offer.level) >= taken);
+        for passed in
+            passed.collect::<Vec<_>>().chunk_by(|one, next| one.offer.level == next.offer.level).map(|all| all[0])
+        {
+            let kind = if passed.obstacle == Obstacle::Young { RemarkKind::Waits } else { RemarkKind::LeftOut };
+            self.say(kind, unit, passed.text.clone(), "");
+        }
+        for (tag, why) in row.data_risks(level) {
+            self.say(RemarkKind::LeftOut, unit, format!("{tag}: {why}"), "");
+        }
+        if let Some(text) = row.restraint(level) {
+            self.say(RemarkKind::Held, unit, text, "");
+        }
+
+        let unknown = row.describe_unknown().filter(|_| level > Level::Digest || row.has_failed);
+        let notes = row.notes.iter().filter(|note| row.passed_over.iter().all(|passed| passed.text != **note));
+        let texts: Vec<String> = unknown.into_iter().chain(notes.cloned()).collect();
+        // A registry that is down fails each question in its own words.
+        let (kind, most) = if row.has_failed { (RemarkKind::Failed, 1) } else { (RemarkKind::Note, usize::MAX) };
+        for text in texts.into_iter().take(most) {
+            self.say(kind, unit, text, "");
+        }
+    }
+
+    /// Reports an image whose base has a newer build. Only a registry that counts no pulls is asked.
+    fn note_base(&mut self, service: &'a Service) {
+        let facts = self.facts;
+        let Ok(image) = ImageRef::parse(service.image()) else { return };
+        if facts.reads_dates(&image.host) {
+            let has_base =
+                facts.base_of(&image).is_some() || Build::of(&image.text, facts).is_some_and(|build| build.names_base);
+            let wants = if has_base {
+                running_image_checks::wants_of(&image.text, facts)
+            } else {
+                Build::queries([image.text.as_str()], facts)
+            };
+            self.found.base_queries.extend(wants.into_iter().filter(|want| !is_answered(want, facts)));
+        }
+        if let Some(base) = running_image_checks::old_base(&image.text, facts) {
+            let hint = "build it again with `docker build --pull`, and push it";
+            self.say(RemarkKind::Base, &[service], format!("its base {base} has a newer build"), hint);
+        }
+    }
+
+    fn say(&mut self, kind: RemarkKind, services: &[&Service], text: String, hint: impl Into<Hint>) {
+        let services = services.iter().map(|service| service.name.clone()).collect();
+        self.found.remarks.push(Remark { kind, services, text, hint: hint.into() });
+    }
+}
+
+/// Says why nothing would show whether an update of these services works.
+fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
+    let is_at_rest = |state| matches!(state, HealthState::Ok | HealthState::Finished | HealthState::Stopped);
+    if let Some(service) = unit.iter().find(|service| !is_at_rest(world.state(&service.id))) {
+        let name = if unit.len() > 1 { format!("the state of {}", service.name) } else { "its state".to_owned() };
+        return Some(format!("{name} is `{}`", world.state(&service.id).label()));
+    }
+    let serves = |service: &&Service| {
+        world.health(&service.id).is_some_and(|health| health.workload == Workload::Server && health.running > 0)
+    };
+    (!unit.iter().any(serves)).then(|| "no server runs that would show whether it works".to_owned())
+}
+
+/// Counts what some plans of a refresh do: `4 updates in 3 stacks`.
+pub fn describe(plans: &[&Plan]) -> String {
+    let groups: BTreeSet<&GroupKey> = plans.iter().map(|plan| &plan.group).collect();
+    let noun = if groups.iter().all(|group| group.kind == GroupKind::Stack) { "stack" } else { "group" };
+    let place = if groups.len() > 1 { format!(" in {}", counted(groups.len(), noun)) } else { String::new() };
+    format!("{}{place}", counted(plans.len(), "update"))
+}

@@ -1,0 +1,52 @@
+//! What a refresh says of the services that it does not update.
+
+use serde::Serialize;
+
+use crate::text::grouped_as_met;
+use crate::text::hint::Hint;
+
+/// In the order in which they are listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RemarkKind {
+    /// A registry has not answered, so an update may have been missed.
+    Failed,
+    /// It needs a decision, or another image.
+    LeftOut,
+    /// A label allows no update, or no larger one.
+    Held,
+    /// A later refresh may take it.
+    Waits,
+    /// The image has to be built again.
+    Base,
+    Note,
+}
+
+impl RemarkKind {
+    pub fn label(self) -> &'static str {
+        ["unknown", "left out", "held", "waits", "base", "note"][self as usize]
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Remark {
+    pub kind: RemarkKind,
+    /// By their whole names.
+    pub services: Vec<String>,
+    pub text: String,
+    pub hint: Hint,
+}
+
+impl Remark {
+    /// Sorts remarks, and joins those that say the same of different services.
+    pub fn gathered(remarks: Vec<Self>) -> Vec<Self> {
+        let alike = grouped_as_met(remarks.into_iter().map(|it| ((it.kind, it.text.clone(), it.hint.to_string()), it)));
+        let join = |mut first: Self, other: Self| {
+            first.services.extend(other.services);
+            first
+        };
+        let mut all: Vec<Self> = alike.into_iter().filter_map(|(_, same)| same.into_iter().reduce(join)).collect();
+        all.sort_by_key(|remark| remark.kind);
+        all
+    }
+}

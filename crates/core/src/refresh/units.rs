@@ -1,0 +1,42 @@
+//! The services that move together: those of a group that run the same image, and the members of a database.
+
+use std::collections::BTreeMap;
+
+use crate::plan::Goal;
+use crate::reference::without_digest;
+use crate::swarm::{Database, GroupKey, Service, ServiceId, is_postgres};
+use crate::world::World;
+use crate::world::exposure::Exposure;
+
+/// Divides services, which are in the order of their groups.
+pub(super) fn units<'a>(world: &World, services: &[&'a Service]) -> Vec<Vec<&'a Service>> {
+    let mut all = Vec::new();
+    for members in services.chunk_by(|one, next| GroupKey::of(one) == GroupKey::of(next)) {
+        let mut units: Vec<Vec<&Service>> = Vec::new();
+        for service in members {
+            let peers = Database::server(service).map(|_| Exposure::of(world, service).peers().collect::<Vec<_>>());
+            let moves_with = |other: &&Service| {
+                without_digest(other.image()) == without_digest(service.image())
+                    || (is_postgres(other) && is_postgres(service))
+                    || peers.iter().flatten().any(|peer| peer.id == other.id)
+            };
+            let place = units.iter().position(|unit| unit.iter().any(moves_with)).unwrap_or(units.len());
+            let joined: Vec<_> =
+                units.extract_if(place.., |unit| unit.iter().any(moves_with)).flatten().chain([*service]).collect();
+            units.insert(place, joined);
+        }
+        all.extend(units);
+    }
+    all
+}
+
+/// Makes a goal for each update that gives these services these images.
+pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>) -> Vec<Goal> {
+    let all = world.groups().flat_map(|(group, _)| world.members(group));
+    let services: Vec<&Service> = all.filter(|service| images.contains_key(&service.id)).collect();
+    let goal = |unit: Vec<&Service>| Goal::Refresh {
+        group: GroupKey::of(unit[0]),
+        images: unit.iter().map(|service| (service.name.clone(), images[&service.id].clone())).collect(),
+    };
+    units(world, &services).into_iter().map(goal).collect()
+}

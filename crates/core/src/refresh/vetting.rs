@@ -1,0 +1,66 @@
+//! The updates that a refresh leaves out once it has seen their plans.
+
+use super::{Remark, RemarkKind};
+use crate::admission::{Acknowledgement, Consent, Need, plan_needs};
+use crate::finding::{Code, Finding, Severity};
+use crate::plan::StepAction;
+use crate::planner::PlanDraft;
+use crate::report::updates::UpdateRule;
+use crate::swarm::{Service, member_of};
+use crate::text::command::{Command, Flag};
+use crate::text::hint::Hint;
+
+/// Returns whether a finding asks for a backup first. No option makes an update that nobody has chosen take that risk.
+pub fn risks_data(finding: &Finding) -> bool {
+    [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
+}
+
+/// Reports the labels of a service that hold it because they are not understood.
+pub fn holding_slips(service: &Service) -> impl Iterator<Item = Finding> {
+    UpdateRule::of(service).mistakes.into_iter().map(|slip| {
+        let message = format!("{}, so a refresh holds the service", slip.why);
+        Finding::new(Severity::Warning, Code::LabelIgnored, member_of(service), message)
+            .on([service.name.clone()])
+            .hint(slip.hint)
+    })
+}
+
+/// Says why the plan of an update is not applied with this consent.
+pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
+    let plan = &draft.plan;
+    let services = plan.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some());
+    let services: Vec<String> = services.map(|step| step.name.clone()).collect();
+    let remark =
+        |kind, text: &str, hint: Hint| Remark { kind, services: services.clone(), text: text.to_owned(), hint };
+
+    if let Some(risk) = plan.findings.iter().find(|finding| risks_data(finding)) {
+        return Some(remark(RemarkKind::LeftOut, &risk.message, "back its data up, then pin the image".into()));
+    }
+    // `--ack` in a timer is given before anybody has read the warning.
+    if let Some(loss) = plan.to_acknowledge().find(|finding| finding.is(Code::DataEnds)) {
+        return Some(remark(RemarkKind::LeftOut, &loss.message, loss.hint.clone()));
+    }
+    if let Some(note) = plan.steps.iter().flat_map(|step| &step.notes).find(|note| note.code == "older-build") {
+        return Some(remark(RemarkKind::LeftOut, &note.text, Hint::default()));
+    }
+    if let Some(error) = plan.findings.iter().find(|finding| finding.severity == Severity::Error) {
+        let is_unanswered = [Code::Unreachable, Code::RateLimited, Code::Denied, Code::NoCredentials]
+            .into_iter()
+            .any(|code| error.is(code));
+        let kind = if is_unanswered { RemarkKind::Failed } else { RemarkKind::LeftOut };
+        return Some(remark(kind, &error.message, error.hint.clone()));
+    }
+    Some(match plan_needs(draft, consent).first()? {
+        Need::Warnings(_) => {
+            let warnings: Vec<&str> = plan.to_acknowledge().map(|finding| finding.message.as_str()).collect();
+            let hint = format!("`--ack={}` accepts that", Acknowledgement::list_in_swarm(plan));
+            remark(RemarkKind::LeftOut, &warnings.join("; "), hint.into())
+        }
+        Need::Unverified(_) => remark(
+            RemarkKind::LeftOut,
+            "no registry confirms the image",
+            Command::With(Flag::Unverified) + " accepts that",
+        ),
+        need => remark(RemarkKind::LeftOut, &need.to_string(), Hint::default()),
+    })
+}

@@ -1,0 +1,103 @@
+//! Why a newer image is no offer, whether it is a moved tag, a version, a commit or a local build.
+
+use super::{Level, Offer, Outdated, UpdateRule};
+use crate::history::RolledBack;
+use crate::image::registry::{Build, Facts};
+use crate::reference::{Digest, ImageRef, Platform};
+use crate::swarm::safety_labels::MIN_AGE_LABEL;
+use crate::swarm::{Node, Service, ServiceMode, admits};
+use crate::time::age;
+use crate::world::World;
+
+/// A service with what decides whether an image is offered to it.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub service: &'a Service,
+    pub image: &'a ImageRef,
+    pub rolled_back: &'a RolledBack,
+    pub world: &'a World,
+    pub facts: &'a Facts,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    WentBack,
+    /// It passes with time.
+    Young,
+    Unfit,
+}
+
+/// An image that would be an offer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PassedOver {
+    pub(crate) offer: Offer,
+    pub(crate) obstacle: Obstacle,
+    /// A sentence, which is also among the notes.
+    pub(crate) text: String,
+}
+
+impl Outdated {
+    /// Returns whether an offer can be made, and notes why not. `name` begins that sentence.
+    pub(super) fn clears(&mut self, subject: Subject<'_>, name: &str, offer: &Offer, build: Option<&Build>) -> bool {
+        let Some((obstacle, why)) = self.obstacle(subject, offer, build) else { return true };
+        let text = format!("{name} {why}");
+        self.notes.push(text.clone());
+        self.passed_over.push(PassedOver { offer: offer.clone(), obstacle, text });
+        false
+    }
+
+    fn obstacle(&self, subject: Subject<'_>, offer: &Offer, build: Option<&Build>) -> Option<(Obstacle, String)> {
+        let Subject { service, rolled_back, world, facts, .. } = subject;
+        if let Some(reversal) = offer.reversal(rolled_back) {
+            return Some((Obstacle::WentBack, reversal.to_owned()));
+        }
+        let known = facts.image(&offer.image).known();
+        let platforms = known.map(|fact| &fact.platforms).or(build.map(|build| &build.platforms));
+        let unfit = if offer.is_local {
+            None
+        } else if offer.built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
+            Some("was built before what runs".to_owned())
+        } else if platforms.and_then(Option::as_deref).is_some_and(|platforms| misfits(subject, platforms)) {
+            Some("is not built for the platform of its nodes".to_owned())
+        } else {
+            let why = facts.why_unpullable(&offer.image, world.candidates(service));
+            why.map(|why| format!("cannot be pulled: {}", why.text()))
+        };
+        unfit.map(|why| (Obstacle::Unfit, why)).or_else(|| Some((Obstacle::Young, youth(&self.rule, offer, world)?)))
+    }
+
+    /// Says that an offer has no build time, if a label asks for an age.
+    pub fn lacks_age(&self, offer: &Offer) -> Option<String> {
+        let least = self.rule.min_age.filter(|_| offer.built.is_none())?;
+        Some(format!("the age of {} is not known, and `{MIN_AGE_LABEL}` asks for {}", offer.name(), age(least)))
+    }
+}
+
+impl Offer {
+    /// Says how it went back in a service, if it did.
+    pub(crate) fn reversal(&self, rolled_back: &RolledBack) -> Option<&'static str> {
+        let id = self.digest.as_ref().filter(|_| self.is_local).map(Digest::as_str);
+        let image = ImageRef::parse(id.unwrap_or(&self.image)).ok()?;
+        Some(rolled_back.find(&image, self.digest.as_ref().filter(|_| !self.is_local))?.describe())
+    }
+
+    /// Returns what a sentence calls it.
+    pub(crate) fn name(&self) -> String {
+        if self.level == Level::Digest { format!("the new build of {}", self.tag) } else { self.word() }
+    }
+}
+
+fn youth(rule: &UpdateRule, offer: &Offer, world: &World) -> Option<String> {
+    let (least, own) = (rule.min_age?, world.heard?.since(offer.built?));
+    (own < least).then(|| format!("is {} old, and `{MIN_AGE_LABEL}` asks for {}", age(own), age(least)))
+}
+
+/// Returns whether an image with these platforms cannot run where a service has to.
+fn misfits(subject: Subject<'_>, platforms: &[Platform]) -> bool {
+    let service = subject.service;
+    let nodes = subject.world.candidates(service);
+    let fits = |node: &&Node| platforms.contains(&node.platform);
+    let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
+    let loses_node = needs_all && nodes.iter().any(|node| admits(&service.editable_fields, node) && !fits(node));
+    loses_node || !(nodes.is_empty() || nodes.iter().any(fits))
+}

@@ -1,0 +1,75 @@
+//! The output of `pinnace refresh --json`.
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::queue::{Entry, Fate};
+use crate::refresh::{Remark, RemarkKind};
+use crate::report::updates::Level;
+use crate::swarm::GroupKey;
+use crate::wire::without_spec_hashes;
+
+/// The plan of a refresh, and what became of it.
+#[derive(Clone, Debug, Serialize)]
+pub struct RefreshOutput<'a> {
+    pub cluster: &'a str,
+    pub level: Level,
+    pub updates: Vec<RefreshUpdate<'a>>,
+    pub remarks: Vec<RefreshRemark<'a>>,
+}
+
+/// An update of services that move together.
+#[derive(Clone, Debug, Serialize)]
+pub struct RefreshUpdate<'a> {
+    pub group: &'a GroupKey,
+    pub services: Vec<RefreshedService<'a>>,
+    /// `planned`, `updated`, `rolled-back`, `not-started` or `unfinished`.
+    pub outcome: String,
+    /// What happened, unless it is planned or updated.
+    pub why: Option<String>,
+    /// The name of its change, if it began one.
+    pub change: Option<String>,
+    pub plan: Value,
+}
+
+/// One of those services, with its images.
+#[derive(Clone, Debug, Serialize)]
+pub struct RefreshedService<'a> {
+    pub name: &'a str,
+    pub from: &'a str,
+    pub to: &'a str,
+}
+
+/// Something that services do not get.
+#[derive(Clone, Debug, Serialize)]
+pub struct RefreshRemark<'a> {
+    pub kind: RemarkKind,
+    pub services: &'a [String],
+    pub text: &'a str,
+    pub hint: String,
+}
+
+impl<'a> From<&'a Entry> for RefreshUpdate<'a> {
+    fn from(entry: &'a Entry) -> Self {
+        let plan = &entry.plan;
+        let services = plan.image_updates().map(|placed| RefreshedService {
+            name: &placed.step.name,
+            from: &placed.image.from.image,
+            to: &placed.image.to.image,
+        });
+        Self {
+            group: &plan.group,
+            services: services.collect(),
+            outcome: entry.fate.label().replace(' ', "-"),
+            why: Some(entry.describe()).filter(|text| !text.is_empty()),
+            change: matches!(entry.fate, Fate::Runs | Fate::Ended(..)).then(|| plan.change_name()),
+            plan: without_spec_hashes(plan),
+        }
+    }
+}
+
+impl<'a> From<&'a Remark> for RefreshRemark<'a> {
+    fn from(remark: &'a Remark) -> Self {
+        Self { kind: remark.kind, services: &remark.services, text: &remark.text, hint: remark.hint.to_string() }
+    }
+}

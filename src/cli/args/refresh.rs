@@ -1,0 +1,65 @@
+//! The arguments of `refresh`.
+
+use clap::ValueEnum;
+use pinnace_core::report::updates::Level;
+use pinnace_core::swarm::logs::parse_seconds;
+
+use super::{AckArgs, not_blank};
+
+/// The largest update that is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum UpdateLevel {
+    /// What the same tag names now
+    Digest,
+    /// Also fixes and rebuilds
+    Patch,
+    /// Also newer minor versions
+    Minor,
+}
+
+impl From<UpdateLevel> for Level {
+    fn from(level: UpdateLevel) -> Self {
+        match level {
+            UpdateLevel::Digest => Self::Digest,
+            UpdateLevel::Patch => Self::Patch,
+            UpdateLevel::Minor => Self::Minor,
+        }
+    }
+}
+
+#[derive(Clone, Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
+pub struct RefreshArgs {
+    /// Only these stacks, databases or services
+    #[arg(value_name = "TARGET", value_parser = not_blank)]
+    pub targets: Vec<String>,
+    /// The largest update to take
+    #[arg(long, value_enum, default_value = "patch")]
+    pub level: UpdateLevel,
+    /// Leave this stack, database or service out; can be repeated
+    #[arg(long, value_name = "TARGET", value_delimiter = ',', value_parser = not_blank)]
+    pub skip: Vec<String>,
+    /// Send your registry credentials with each update; they replace those stored in the services
+    #[arg(long, alias = "with-registry-auth", help_heading = "Plan")]
+    pub send_credentials: bool,
+    /// Pull each image on all eligible nodes before any task stops; the default for databases
+    #[arg(long, help_heading = "Plan")]
+    pub pull_first: bool,
+    #[command(flatten)]
+    pub ack: AckArgs,
+    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds, help_heading = "Apply")]
+    pub settle: Option<u64>,
+    /// Time that an update may wait without progress before it goes back; default: `stuck_seconds` of the configuration, or 120
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds, help_heading = "Apply")]
+    pub stuck: Option<u64>,
+    /// Reason for the changes, shown in the history
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, help_heading = "Apply")]
+    pub reason: String,
+    /// Print the plan, and do not apply it
+    #[arg(long, help_heading = "Output")]
+    pub dry_run: bool,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}

@@ -1,0 +1,172 @@
+//! `pinnace refresh`: plans the updates of a swarm, and applies each as a change of its own.
+
+mod run;
+mod text;
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use pinnace_core::history::RolledBack;
+use pinnace_core::image::registry::Facts;
+use pinnace_core::image::registry::tags::DateReach;
+use pinnace_core::plan::{Goal, Plan, PlanOptions, StepAction};
+use pinnace_core::refresh::{self, Refresh, Remark, RemarkKind};
+use pinnace_core::report::updates::{Level, Survey};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::wire::v1::RefreshOutput;
+use pinnace_core::world::{World, selector};
+
+use self::run::Run;
+use super::planning;
+use crate::cli::args::{CareArgs, PlanArgs, RefreshArgs, SharedApplyArgs};
+use crate::cli::connect::cluster_guard::consent;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+
+/// What the command line asks for.
+pub struct Asked {
+    pub targets: Vec<String>,
+    pub skip: Vec<String>,
+    pub level: Level,
+    pub ways: PlanArgs,
+    pub how: SharedApplyArgs,
+    pub dry_run: bool,
+    pub json: bool,
+}
+
+impl From<RefreshArgs> for Asked {
+    fn from(args: RefreshArgs) -> Self {
+        let RefreshArgs {
+            targets,
+            level,
+            skip,
+            send_credentials,
+            pull_first,
+            ack,
+            settle,
+            stuck,
+            reason,
+            dry_run,
+            json,
+        } = args;
+        let ways =
+            PlanArgs { send_credentials, care: CareArgs { pull_first, ..CareArgs::default() }, ..PlanArgs::default() };
+        let how = SharedApplyArgs { ack, settle, stuck, reason, ..SharedApplyArgs::default() };
+        Self { targets, skip, level: level.into(), ways, how, dry_run, json }
+    }
+}
+
+/// The updates that are to be applied, and what is said of all other services.
+struct RefreshPlan {
+    updates: Vec<(Goal, Plan)>,
+    remarks: Vec<Remark>,
+    /// The number of services that were looked at, and of those with an update beyond the level.
+    services: usize,
+    larger: usize,
+}
+
+/// Exit code 1 if an update went back or did not start, or a registry failed; 5 if something is left unfinished.
+pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
+    let session = &Session::open(cli)?;
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    let services = chosen_services(&world, asked)?;
+    let groups: BTreeSet<GroupKey> = listed(&world, &services).into_iter().map(GroupKey::of).collect();
+    let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;
+
+    let mut run = Run::new(session, asked, options);
+    if !asked.dry_run {
+        Box::pin(run.finish_interrupted(&mut world, &groups)).await?;
+    }
+    let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
+    session.cluster.learn(&records, &mut world, &mut run.facts).await?;
+    let plan = Box::pin(plan(session, asked, &services, &run.options, &mut world, &mut run.facts)).await?;
+    if !asked.json {
+        text::print_plan(session, asked, &plan);
+    }
+
+    run.add(plan.updates);
+    let refusal = if asked.dry_run { None } else { Box::pin(run.apply_all()).await.err() };
+    if asked.json {
+        session.out.json(&RefreshOutput {
+            cluster: &session.name,
+            level: asked.level,
+            updates: run.queue.entries().iter().map(Into::into).collect(),
+            remarks: plan.remarks.iter().map(Into::into).collect(),
+        });
+    } else if !asked.dry_run && (refusal.is_none() || run.has_begun()) {
+        run.print_end(&plan.remarks);
+    }
+    if let Some(refusal) = refusal {
+        return Err(refusal);
+    }
+    let exit = if asked.dry_run { Exit::Done } else { run.queue.verdict().into() };
+    // For a timer, a registry that does not answer must not look like one with nothing new.
+    let is_blind = plan.remarks.iter().any(|remark| remark.kind == RemarkKind::Failed);
+    Ok(if exit == Exit::Done && is_blind { Exit::Trouble } else { exit })
+}
+
+/// Resolves the targets, without those that are skipped.
+fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, Failure> {
+    let of_target = |name: &str| -> Result<Vec<ServiceId>, Failure> {
+        let (group, scope) = selector::target(world, name)?;
+        Ok(world.members(&group).filter(|service| scope.holds(service)).map(|service| service.id.clone()).collect())
+    };
+    let mut chosen: BTreeSet<ServiceId> = world.services.keys().filter(|_| asked.targets.is_empty()).cloned().collect();
+    for target in &asked.targets {
+        chosen.extend(of_target(target)?);
+    }
+    for name in &asked.skip {
+        // Within one target, a service also has its short name.
+        let in_target = || {
+            let [target] = &asked.targets[..] else { return None };
+            planning::services_named(world, &selector::target(world, target).ok()?.0, std::slice::from_ref(name)).ok()
+        };
+        let skipped = in_target().map_or_else(|| of_target(name), Ok)?;
+        chosen.retain(|id| !skipped.contains(id));
+    }
+    Ok(chosen)
+}
+
+/// Returns services in the order of their groups.
+fn listed<'a>(world: &'a World, chosen: &BTreeSet<ServiceId>) -> Vec<&'a Service> {
+    world.groups().flat_map(|(group, _)| world.members(group)).filter(|service| chosen.contains(&service.id)).collect()
+}
+
+async fn plan(
+    session: &Session,
+    asked: &Asked,
+    services: &BTreeSet<ServiceId>,
+    options: &PlanOptions,
+    world: &mut World,
+    facts: &mut Facts,
+) -> Result<RefreshPlan, Failure> {
+    let survey = Mutex::new(Survey::reaching(DateReach::None));
+    let choose = |world: &World, facts: &Facts| {
+        let survey = &mut survey.lock().unwrap_or_else(PoisonError::into_inner);
+        Refresh::choose(&listed(world, services), asked.level, survey, world, facts)
+    };
+    let wants = |world: &World, facts: &Facts| {
+        let Refresh { mut wants, mut base_queries, .. } = choose(world, facts);
+        wants.append(&mut base_queries);
+        wants
+    };
+    session.cluster.learn_rounds(world, facts, wants).await?;
+    let Refresh { rows, chosen, mut remarks, .. } = choose(world, facts);
+
+    let goals = refresh::goals(world, &chosen);
+    let drafts = session.cluster.drafts(&goals, options, world, facts).await?;
+    let mut updates = Vec::new();
+    for (goal, draft) in goals.into_iter().zip(drafts) {
+        if draft.plan.steps.iter().all(|step| step.action == StepAction::None) {
+            continue;
+        }
+        match refresh::objection(&draft, &consent(&asked.how)) {
+            Some(remark) => remarks.push(remark),
+            None => updates.push((goal, draft.plan)),
+        }
+    }
+    let larger = rows.iter().filter(|row| row.offers.iter().any(|offer| offer.level > asked.level)).count();
+    Ok(RefreshPlan { updates, remarks: Remark::gathered(remarks), services: rows.len(), larger })
+}

@@ -1,0 +1,174 @@
+//! Takes the updates of a refresh through their queue, after the one that an earlier run has left.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::FutureExt as _;
+use pinnace_core::admission::{Admitted, Freshness, Request};
+use pinnace_core::change::{OperatorCommand, Progress};
+use pinnace_core::image::registry::Facts;
+use pinnace_core::plan::{Goal, Plan, PlanOptions};
+use pinnace_core::queue::{Fate, Queue};
+use pinnace_core::refresh::Remark;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+use pinnace_engine::execute::RunOutcome;
+
+use super::{Asked, text};
+use crate::cli::change::apply::{self, Rerun};
+use crate::cli::change::deploy::unfinished::{needs_decision, plan_of, wait_for_rest};
+use crate::cli::change::progress_text::is_logged;
+use crate::cli::change::result::ChangeResult;
+use crate::cli::connect::cluster_guard::admit_change;
+use crate::cli::connect::session::Session;
+use crate::cli::end_signals::EndSignals;
+use crate::cli::{Exit, Failure};
+use crate::out::Document;
+
+pub(super) struct Run<'a> {
+    session: &'a Session,
+    asked: &'a Asked,
+    pub options: PlanOptions,
+    pub facts: Facts,
+    pub queue: Queue,
+    /// By the places in the queue.
+    goals: BTreeMap<usize, Goal>,
+    /// What is said of an update that has ended, as long as it is not printed.
+    endings: BTreeMap<usize, Document>,
+    printed: BTreeSet<usize>,
+    /// Set from the first change on, when a signal no longer ends the process.
+    signals: Option<EndSignals>,
+}
+
+impl<'a> Run<'a> {
+    pub fn new(session: &'a Session, asked: &'a Asked, options: PlanOptions) -> Self {
+        let (queue, goals, endings, printed) = Default::default();
+        Self { session, asked, options, facts: session.facts(), queue, goals, endings, printed, signals: None }
+    }
+
+    pub fn add(&mut self, updates: Vec<(Goal, Plan)>) {
+        for (goal, plan) in updates {
+            self.goals.insert(self.queue.entries().len(), goal);
+            self.queue.push(plan.group.name.clone(), plan);
+        }
+    }
+
+    pub fn has_begun(&self) -> bool {
+        self.queue.entries().iter().any(|entry| matches!(entry.fate, Fate::Runs | Fate::Ended(..)))
+    }
+
+    /// Waits for the updates that another refresh is applying, and finishes those that it has left, unless they need a decision.
+    pub async fn finish_interrupted(&mut self, world: &mut World, groups: &BTreeSet<GroupKey>) -> Result<(), Failure> {
+        let session = self.session;
+        for group in groups {
+            let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { continue };
+            let Some(plan) = plan_of(session, world, group, &ticket).await?.filter(|plan| plan.refresh) else {
+                continue;
+            };
+            let rested = wait_for_rest(session, world, group).await?.unwrap_or(ticket);
+            let progress = &Progress::of_ticket(&rested, plan.steps.len());
+            if !rested.labels.state.is_terminal() && !needs_decision(&rested, &plan, progress) {
+                session
+                    .out
+                    .remark(&format!("change {} of an earlier refresh has not ended; finishing it", rested.name()));
+                let request = Request::TakeOver {
+                    change: &rested.change,
+                    plan: &plan,
+                    progress,
+                    order: OperatorCommand::Continue,
+                };
+                let admitted = admit_change(session, request, &self.asked.how).await?;
+                self.queue.push(group.name.clone(), plan);
+                self.carry_out(self.queue.entries().len() - 1, admitted, Some(Rerun::after(Some(&rested)))).await?;
+            }
+            *world = session.world().await?;
+        }
+        Ok(())
+    }
+
+    /// # Errors
+    /// If the cluster refuses changes, or stops answering. The rest of the queue is given up then.
+    pub async fn apply_all(&mut self) -> Result<(), Failure> {
+        while let Some(at) = self.queue.next_turn() {
+            if let Some(signal) = self.signals.as_mut().and_then(|signals| signals.next().now_or_never()) {
+                self.queue.stop(format!("the refresh was stopped by {signal}"));
+            } else if let Err(failure) = Box::pin(self.take_turn(at)).await {
+                self.queue.stop(failure.message.trim_start_matches("not started: ").to_owned());
+                return Err(failure);
+            }
+        }
+        Ok(())
+    }
+
+    async fn take_turn(&mut self, at: usize) -> Result<(), Failure> {
+        let (session, goal) = (self.session, &self.goals[&at]);
+        let mut world = session.world().await?;
+        self.facts.forget_databases(goal.group());
+        self.facts.forget_secrets();
+        let draft = &session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await?;
+        let freshness = &self.queue.freshness(at, draft, &world);
+        match freshness {
+            Freshness::UpToDate => {
+                let admitted = admit_change(session, Request::Apply { draft, freshness }, &self.asked.how).await?;
+                return self.carry_out(at, admitted, None).await;
+            }
+            Freshness::Stale(why) => self.queue.refuse(at, why.clone()),
+            Freshness::Incomplete | Freshness::Checking => {
+                self.queue.refuse(at, "its plan could not be checked".to_owned())
+            }
+        }
+        Ok(())
+    }
+
+    async fn carry_out(&mut self, at: usize, admitted: Admitted, rerun: Option<Rerun>) -> Result<(), Failure> {
+        let (session, json, plan) = (self.session, self.asked.json, admitted.plan().clone());
+        if !json && self.signals.is_none() {
+            session.out.gap();
+        }
+        self.signals = self.signals.take().or_else(|| EndSignals::listen().ok());
+        self.queue.begin(at, plan.clone());
+        let (progress, run) = match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, json)).await {
+            Ok(ended) => ended,
+            // Another change of its group got in first.
+            Err(refusal) if refusal.exit == Exit::Choice => {
+                self.queue.refuse(at, refusal.message.trim_start_matches("not started: ").to_owned());
+                return Ok(());
+            }
+            Err(failure) => return Err(failure),
+        };
+        self.queue.end(at, &progress, if let RunOutcome::Ended(state) = run { Some(state) } else { None });
+        if json {
+            return Ok(());
+        }
+
+        let entry = &self.queue.entries()[at];
+        let result = if entry.describe().is_empty() {
+            None
+        } else {
+            Some(Box::pin(ChangeResult::read(session, &plan, progress, run, false)).await)
+        };
+        let ending = Box::pin(text::ending(session, entry, result.as_ref())).await;
+        // A terminal keeps no line of the progress, so there these are the last lines anyway.
+        if is_logged(session) {
+            self.endings.insert(at, ending);
+        } else {
+            session.out.print(&ending);
+            self.printed.insert(at);
+        }
+        Ok(())
+    }
+
+    /// Prints what became of each update, and the sum.
+    pub fn print_end(&self, remarks: &[Remark]) {
+        if self.queue.entries().is_empty() {
+            return;
+        }
+        let out = &self.session.out;
+        if self.printed.is_empty() {
+            out.gap();
+        }
+        for (at, entry) in self.queue.entries().iter().enumerate().filter(|(at, _)| !self.printed.contains(at)) {
+            out.print(self.endings.get(&at).unwrap_or(&text::fate(entry)));
+        }
+        text::print_sum(self.session, &self.queue, remarks);
+    }
+}
