@@ -105,7 +105,8 @@ fn four_nights() {
 
     // Nothing listens at the registry of this image.
     let far = Group::new(&fleet.lab, "service", |name| {
-        let image = format!("{}:9/far:1.0.0@sha256:{}", fleet.lab.node_host(), "0".repeat(64));
+        let host = fleet.lab.registry.split(':').next().unwrap();
+        let image = format!("{host}:9/far:1.0.0@sha256:{}", "0".repeat(64));
         vec![
             json!({ "Name": name, "TaskTemplate": { "ContainerSpec": { "Image": image } }, "Mode": { "Replicated": { "Replicas": 0 } } }),
         ]

@@ -46,10 +46,10 @@ struct Chooser<'a> {
     world: &'a World,
     facts: &'a Facts,
     level: Level,
-    /// All services of the swarm by their image without its digest.
-    by_image: BTreeMap<&'a str, Vec<&'a Service>>,
+    /// All services of the swarm by their repository.
+    by_repository: BTreeMap<String, Vec<&'a Service>>,
     /// What went back in those, once it was needed.
-    reversals: BTreeMap<&'a str, Vec<(&'a Service, RolledBack)>>,
+    reversals: BTreeMap<String, Vec<(&'a Service, RolledBack)>>,
     /// The requests that are spoken for, by registry.
     spent: BTreeMap<String, u64>,
     found: Refresh,
@@ -58,12 +58,12 @@ struct Chooser<'a> {
 impl Refresh {
     /// Chooses for these services, which are in the order of their groups.
     pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
-        let mut by_image: BTreeMap<&str, Vec<&Service>> = BTreeMap::new();
+        let mut by_repository: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
         for service in world.services.values() {
-            by_image.entry(without_digest(service.image())).or_default().push(service);
+            by_repository.entry(repository(service)).or_default().push(service);
         }
         let (reversals, spent, found) = Default::default();
-        let mut chooser = Chooser { world, facts, level, by_image, reversals, spent, found };
+        let mut chooser = Chooser { world, facts, level, by_repository, reversals, spent, found };
         for unit in units(world, services) {
             let rule = unit.iter().map(|service| UpdateRule::of(service)).fold(UpdateRule::default(), UpdateRule::with);
             let rows: Vec<Outdated> =
@@ -81,7 +81,7 @@ impl Refresh {
 impl<'a> Chooser<'a> {
     fn consider(&mut self, unit: &[&'a Service], rows: &[Outdated]) {
         if let Some((holder, hold)) = unit.iter().find_map(|service| Some((service, UpdateRule::of(service).hold()?))) {
-            let text = if unit.len() > 1 { format!("{}: {}", holder.name, hold.why) } else { hold.why };
+            let text = if unit.len() > 1 { format!("in {}, {}", holder.name, hold.why) } else { hold.why };
             return self.say(RemarkKind::Held, unit, text, hold.hint);
         }
         let mut moves = Vec::new();
@@ -153,12 +153,12 @@ impl<'a> Chooser<'a> {
         true
     }
 
-    /// Looks for a sign that somebody, or a failure, has decided against an offer: in any service that runs the same image.
+    /// Looks for a sign that somebody, or a failure, has decided against an offer: in any service of the same repository.
     fn why_taken_back(&mut self, service: &'a Service, row: &Outdated, offer: &Offer) -> Option<String> {
-        let (world, image) = (self.world, without_digest(service.image()));
-        let alike = self.by_image.get(image)?;
+        let (world, repository) = (self.world, repository(service));
+        let alike = self.by_repository.get(&repository)?;
         let wants = &mut self.found.wants;
-        let reversals = self.reversals.entry(image).or_insert_with(|| {
+        let reversals = self.reversals.entry(repository).or_insert_with(|| {
             for other in alike {
                 wants.extend(RolledBack::queries(world, &GroupKey::of(other)));
                 wants.extend(RolledBack::task_query(world, other));
@@ -239,6 +239,10 @@ impl<'a> Chooser<'a> {
         let services = services.iter().map(|service| service.name.clone()).collect();
         self.found.remarks.push(Remark { kind, services, text, hint: hint.into() });
     }
+}
+
+fn repository(service: &Service) -> String {
+    ImageRef::parse(service.image()).map(|image| image.repository().to_owned()).unwrap_or_default()
 }
 
 /// Says why nothing would show whether an update of these services works.

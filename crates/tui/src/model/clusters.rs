@@ -171,13 +171,15 @@ impl ClusterState {
         [self.title(), &self.name]
     }
 
-    /// Adds a change that this console begins, and removes the ended changes of its group.
+    /// Adds a change that this console begins, and removes the ended changes of its group. The updates of a refresh are shown
+    /// together, so they stay.
     pub(crate) fn begin(&mut self, mut change: LocalChange) {
         if change.stage == ChangeStage::Claiming {
             let troubled = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
             change.troubled_before = Some(troubled.cloned().collect());
         }
-        self.local_changes.retain(|known| known.is_at_work() || known.plan.group != change.plan.group);
+        let stays = |known: &LocalChange| known.is_at_work() || (known.plan.refresh && change.plan.refresh);
+        self.local_changes.retain(|known| stays(known) || known.plan.group != change.plan.group);
         self.local_changes.push(change);
     }
 

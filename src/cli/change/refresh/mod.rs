@@ -76,9 +76,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;
 
     let mut run = Run::new(session, asked, options);
-    if !asked.dry_run {
-        Box::pin(run.finish_interrupted(&mut world, &groups)).await?;
-    }
+    Box::pin(run.finish_interrupted(&mut world, &groups)).await?;
     let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
     let plan = Box::pin(plan(session, asked, &services, &run.options, &mut world, &mut run.facts)).await?;

@@ -57,6 +57,7 @@ impl<'a> Run<'a> {
     }
 
     /// Waits for the updates that another refresh is applying, and finishes those that it has left, unless they need a decision.
+    /// A dry run only names them.
     pub async fn finish_interrupted(&mut self, world: &mut World, groups: &BTreeSet<GroupKey>) -> Result<(), Failure> {
         let session = self.session;
         for group in groups {
@@ -64,6 +65,13 @@ impl<'a> Run<'a> {
             let Some(plan) = plan_of(session, world, group, &ticket).await?.filter(|plan| plan.refresh) else {
                 continue;
             };
+            if self.asked.dry_run {
+                let name = ticket.name();
+                session.out.remark(&format!(
+                    "change {name} of an earlier refresh has not ended; its outcome may change this plan"
+                ));
+                continue;
+            }
             let rested = wait_for_rest(session, world, group).await?.unwrap_or(ticket);
             let progress = &Progress::of_ticket(&rested, plan.steps.len());
             if !rested.labels.state.is_terminal() && !needs_decision(&rested, &plan, progress) {

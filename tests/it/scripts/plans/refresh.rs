@@ -102,7 +102,34 @@ async fn an_update_that_fails_goes_back_alone_and_is_not_taken_again() {
         assert!(said.out.ends_with("2 updated, 1 rolled back\n"), "{said:?}");
         assert_eq!(fleet.patches(&swarm).await, "101");
         assert_next_run_changes_nothing(&swarm).await;
+        swarm.at("node-1").run(&["why", "s_b"]).await.exit(0);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_build_that_went_back_is_not_taken_by_a_service_on_another_version() {
+    let fleet = Fleet::new().app("app", "").image("app:1.0.2", "5d", CRASHES);
+    let fleet = fleet.service("s_a", "app", "").service("t_a", "app", "");
+    let swarm = Swarm::of(&fleet.text);
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "t_a", "--pin", "1.0.1"]).await.exit(0);
+    operator.run(&["refresh", "s"]).await.exit(1);
+    says(&operator.run(&["refresh", "t"]).await.exit(0), "in s_a, 1.0.2 was rolled back");
+    assert_eq!(fleet.patches(&swarm).await, "01");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repaired_tag_is_offered_again_whatever_its_build_time() {
+    let repaired = format!("[[image]]\nref = '{HUB}/app:1.0.1'\ncreated = '9d ago'\nsalt = 'repaired'\nat = '20m'\n");
+    let fleet = Fleet::new().app("app", CRASHES).with(&repaired).service("s_a", "app", "");
+    let swarm = Swarm::of(&fleet.text);
+    let operator = swarm.at("node-1");
+    operator.run(&["refresh"]).await.exit(1);
+    says(&operator.run(&["outdated"]).await, "0 of 1 service can be updated; 1 stays as it is");
+    pass(1500).await;
+    says(&operator.run(&["outdated"]).await, "1 of 1 service can be updated");
+    operator.run(&["refresh"]).await.exit(0);
+    assert_eq!(fleet.patches(&swarm).await, "1");
 }
 
 #[tokio::test(start_paused = true)]
@@ -122,9 +149,9 @@ async fn the_same_image_moves_together_and_fails_once() {
 async fn labels_hold_limit_and_delay() {
     for (labels, patches, remark) in [
         ("", "33", ""),
-        ("'pinnace.update' = 'hold'", "00", "held s_a s_b: s_b: the label `pinnace.update=hold` allows no update"),
-        ("'pinnace.update' = 'hodl'", "00", "held s_a s_b: s_b: the label `pinnace.update=hodl` is not understood"),
-        ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: s_b: the label `pinnace.updte` is not understood"),
+        ("'pinnace.update' = 'hold'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hold` allows no update"),
+        ("'pinnace.update' = 'hodl'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hodl` is not understood"),
+        ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: in s_b, the label `pinnace.updte` is not understood"),
         ("'pinnace.update' = 'patch'", "22", "held s_a s_b: 1.1.3 is beyond the label `pinnace.update=patch`"),
         ("'pinnace.min-age' = '3d'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 3d"),
         ("'pinnace.min-age' = '20d'", "00", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 20d"),
@@ -308,6 +335,6 @@ async fn the_console_takes_the_same_updates_through_the_same_queue() {
     desk.wait("the plan", 30, |text| text.contains("Refresh: 4 updates in 2 stacks") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 300, |text| text.contains("Refresh: 3 updated, 1 rolled back.")).await;
-    assert!(desk.text().contains("s_b: back on 1.0.0"), "{}", desk.text());
+    assert!(desk.text().contains("s_b: back on 1.0.0") && !desk.text().contains("not started"), "{}", desk.text());
     assert_eq!(fleet.patches(&swarm).await, "10110");
 }

@@ -446,10 +446,11 @@ pub fn news(rows: &[Outdated]) -> String {
 fn counts(rows: &[Outdated], has_current: bool) -> String {
     let (updatable, others): (Vec<&Outdated>, Vec<&Outdated>) = rows.iter().partition(|row| !row.offers.is_empty());
     let pending = others.iter().filter(|row| row.is_pending).count();
-    let unchecked = others
-        .iter()
-        .filter(|row| !row.is_pending && (row.unknown.is_some() || row.moved.is_none() || !row.unread.is_empty()))
-        .count();
+    let (unchecked, checked): (Vec<&Outdated>, Vec<&Outdated>) = others
+        .into_iter()
+        .filter(|row| !row.is_pending)
+        .partition(|row| row.unknown.is_some() || row.moved.is_none() || !row.unread.is_empty());
+    let (unchecked, passed) = (unchecked.len(), checked.iter().filter(|row| !row.passed_over.is_empty()).count());
     let mut parts = vec![format!(
         "{} of {} can be updated",
         updatable.len(),
@@ -458,7 +459,10 @@ fn counts(rows: &[Outdated], has_current: bool) -> String {
     if unchecked > 0 {
         parts.push(format!("{unchecked} could not be checked"));
     }
-    if has_current && let current @ 1.. = others.len() - pending - unchecked {
+    if has_current && passed > 0 {
+        parts.push(format!("{passed} {}", if passed == 1 { "stays as it is" } else { "stay as they are" }));
+    }
+    if has_current && let current @ 1.. = checked.len() - passed {
         parts.push(format!("{current} {} up to date", if current == 1 { "is" } else { "are" }));
     }
     if pending > 0 {

@@ -2,7 +2,7 @@
 
 use super::{Level, Offer, Outdated, UpdateRule};
 use crate::history::RolledBack;
-use crate::image::registry::{Build, Facts};
+use crate::image::registry::{Build, FactQuery, Facts, is_answered};
 use crate::reference::{Digest, ImageRef, Platform};
 use crate::swarm::safety_labels::MIN_AGE_LABEL;
 use crate::swarm::{Node, Service, ServiceMode, admits};
@@ -40,6 +40,11 @@ impl Outdated {
     /// Returns whether an offer can be made, and notes why not. `name` begins that sentence.
     pub(super) fn clears(&mut self, subject: Subject<'_>, name: &str, offer: &Offer, build: Option<&Build>) -> bool {
         let Some((obstacle, why)) = self.obstacle(subject, offer, build) else { return true };
+        if obstacle == Obstacle::WentBack && offer.digest.is_none() {
+            // The tag may name a repaired build by now.
+            let query = FactQuery::Digest(offer.image.clone());
+            self.date_queries.extend((!is_answered(&query, subject.facts)).then_some(query));
+        }
         let text = format!("{name} {why}");
         self.notes.push(text.clone());
         self.passed_over.push(PassedOver { offer: offer.clone(), obstacle, text });

@@ -110,7 +110,8 @@ impl Activity {
     fn silent_since_deploy(&self, (log, end): (&Self, Time), now: Time) -> Option<StoppedWork> {
         let silence = self.silence_since_start(now)?;
         let period = Period { from: log.begin()?.after(SETTLED).max(end.before(UNATTENDED)), to: end };
-        let work = log.work();
+        // Errors that have stopped are what a repair is for.
+        let work = log.counts_of(|event| !event.is_probe() && !matches!(event, Event::Error(_)));
         let lines = work.within(period);
         let interval = log.covered(period).checked_div(u32::try_from(total(lines)).ok()?)?;
         let longest = log.gaps(lines).max()?.max(end.since(lines.last()?.at));
