@@ -35,6 +35,8 @@ const LAST_LINES: u32 = 10;
 
 /// The time that a step in work has to finish after the end of the console.
 const LAST_UNIT: Duration = Duration::from_secs(300);
+/// The time after that for writing down how far it came.
+const LAST_WRITES: Duration = Duration::from_secs(60);
 
 /// A change that this console applies: the channel for orders and the task.
 struct RunningChange {
@@ -278,16 +280,24 @@ impl EffectRunner {
             let _ = change.orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
         }
         let until = tokio::time::Instant::now() + LAST_UNIT;
+        let mut detached = Vec::new();
         for mut change in changes.into_values() {
             if tokio::time::timeout_at(until, &mut change.task).await.is_err() {
                 let _ = change.orders.send(SentCommand { command: OperatorCommand::Detach, signal, is_last: true });
-                let _ = change.task.await;
+                detached.push(change);
             }
         }
-        let _ = keeper.await;
-        for task in clusters.values() {
-            task.watch.end().await;
-        }
+        let last_writes = async {
+            for change in &mut detached {
+                let _ = (&mut change.task).await;
+            }
+            let _ = keeper.await;
+            for task in clusters.values() {
+                task.watch.end().await;
+            }
+        };
+        // An engine that is gone takes none of them.
+        let _ = tokio::time::timeout(LAST_WRITES, last_writes).await;
     }
 
     fn on(&self, cluster: ClusterId, act: impl FnOnce(&ClusterTask)) {

@@ -4,6 +4,7 @@
 
 use std::io::{self, IsTerminal as _, Write};
 use std::panic;
+use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{OnceLock, mpsc};
 use std::thread::{self, ThreadId};
@@ -231,8 +232,27 @@ impl ConsoleTerminal {
         CopyToClipboard::to_clipboard_from(text).write_ansi(&mut sequence).map_err(io::Error::other)?;
         let around = Multiplexer::of(|name| std::env::var_os(name).is_some());
         self.outlet.write_all(around.passed_through(&sequence).as_bytes())?;
+        if around == Multiplexer::Tmux {
+            let text = text.to_owned();
+            // The notice names the file that has the text in any case.
+            std::thread::spawn(move || drop(load_tmux_buffer(&text)));
+        }
         self.outlet.flush()
     }
+}
+
+/// Gives a text to tmux, which by default takes none from a control sequence. `-w` passes it on to the terminal, since tmux 3.2.
+fn load_tmux_buffer(text: &str) -> io::Result<()> {
+    for arguments in [&["load-buffer", "-w", "-"][..], &["load-buffer", "-"]] {
+        let mut tmux = Command::new("tmux");
+        let mut child =
+            tmux.args(arguments).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        let written = child.stdin.take().map(|mut input| input.write_all(text.as_bytes()));
+        if child.wait()?.success() {
+            return written.unwrap_or(Ok(()));
+        }
+    }
+    Ok(())
 }
 
 fn set_up(outlet: &mut FrameWriter) -> io::Result<()> {

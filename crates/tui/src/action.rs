@@ -40,7 +40,7 @@ actions! {
     SendLogin, "send-login", "send login", "Opens the plan that replaces the registry login of this service with yours.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
-    SetReplicas, "set-replicas", "replicas", "Changes the replica count of this service; 0 stops it.";
+    SetReplicas, "set-replicas", "scale", "Changes the replica count of this service; 0 stops it.";
     Variables, "variables", "env, limits", "Shows the limits, environment variables and constraints of this service; edit one to plan a hotfix.";
     AddVariable, "add-variable", "add a variable", "Adds a variable, typed as NAME=VALUE, and shows the plan.";
     Unset, "unset", "remove", "Plans the removal of the selected variable, limit or constraint.";
@@ -49,6 +49,7 @@ actions! {
     MeasureNodes, "measure-nodes", "measure nodes", "Starts a temporary service that measures each node, its disk and its tasks.";
     Outdated, "outdated", "refresh", "Opens the refresh plan: the services that have a newer build or version, and their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
+    Settings, "settings", "settings", "Shows the settings of this service: its ports, mounts, labels, constraints and update policy.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     Shell, "shell", "shell", "Opens a shell in the selected task, or in a running task of this service; the console comes back when it ends.";
     History, "history", "history", "Shows the changes by all operators: those of the service or group that this screen is about, else those of the whole cluster.";
@@ -129,6 +130,7 @@ actions! {
     PreviousTrouble, "previous-trouble", "previous trouble", "Moves to the previous row or line with a problem.";
     Mark, "mark", "mark", "Marks this row, or removes its mark, and moves on; then the keys that change something act on all marked rows.";
     MarkAll, "mark-all", "mark all", "Marks all services that pass the filter, in the flat list all that it lists, or all nodes; again, removes the marks. In a rollback, takes every part.";
+    Cluster, "cluster", "cluster 1-9", "Shows the cluster that has this digit; without a digit, moves to the list of clusters.";
     AllClusters, "all-clusters", "all clusters", "Lists the services of all clusters, or only those of the cluster under the cursor.";
     FlatList, "flat-list", "flat list", "Lists what is wrong in all clusters as one list, the worst first; again, cluster by cluster.";
     ToggleFold, "toggle-fold", "fold", "Folds or unfolds the selected row; takes a part of a rollback, or leaves it out.";

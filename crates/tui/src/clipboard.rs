@@ -6,6 +6,8 @@ use pinnace_core::text::sanitize;
 use crate::model::Model;
 use crate::msg::Effect;
 
+const SENT: &str = "sent to the terminal's clipboard: ";
+
 /// Sends a text to the clipboard and shows it in a notice.
 pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
     copy_named(model, text, text, "", effects);
@@ -13,7 +15,7 @@ pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
 
 /// Sends a text to the clipboard, and says `what` it is. Anything that a terminal would obey on pasting is left out.
 pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, effects: &mut Vec<Effect>) {
-    model.say(Severity::Info, format!("sent to the terminal's clipboard: {what}"), hint);
+    model.say(Severity::Info, format!("{SENT}{what}"), hint);
     model.copy_notice.clone_from(&model.notice);
     effects.push(Effect::Copy(sanitize::lines(text)));
 }
@@ -22,6 +24,8 @@ pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, 
 pub(crate) fn note_file(model: &mut Model, path: &str) {
     let Some(mut notice) = model.notice.take_if(|notice| model.copy_notice.as_ref() == Some(notice)) else { return };
     model.messages.pop_back_if(|last| last.text == notice.text);
-    notice.hint = format!("{}{}also in {path}", notice.hint, if notice.hint.is_empty() { "" } else { "; " });
+    // A terminal may drop the text without a word, so the place where it is for certain must not be cut off.
+    let what = notice.text.strip_prefix(SENT).unwrap_or(&notice.text);
+    notice.text = format!("copied, also to {path}: {what}");
     model.note(notice);
 }

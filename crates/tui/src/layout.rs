@@ -12,8 +12,6 @@
 //!  footer
 //! ```
 
-use std::ops::RangeInclusive;
-
 use ratatui::layout::{Margin, Rect};
 
 /// The size of the terminal, in cells.
@@ -75,29 +73,34 @@ impl Area for Rect {
 
 /// The smallest size that is drawn on; a smaller terminal shows a message instead.
 pub(crate) const LEAST: TerminalSize = TerminalSize { width: 60, height: 16 };
-/// The width that a screen keeps beside the lists of clusters and nodes.
-const SCREEN: u16 = 80;
-/// The least and the greatest width of those lists.
-const LISTS: RangeInclusive<u16> = 20..=30;
 
 impl TerminalSize {
     /// Returns whether the terminal is large enough to draw on.
     pub(crate) fn is_enough(self) -> bool {
         self.width >= LEAST.width && self.height >= LEAST.height
     }
+}
 
-    /// Returns the width of the lists of clusters and nodes; 0 if they have no room.
-    fn lists(self) -> u16 {
-        let spare = self.width.checked_sub(SCREEN + LISTS.start());
-        spare.map_or(0, |spare| (LISTS.start() + spare / 5).min(*LISTS.end()))
+/// The room that the lists of clusters and nodes need.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Lists {
+    pub width: u16,
+    /// The width that a screen needs beside them.
+    pub beside: u16,
+}
+
+impl Lists {
+    /// Returns their width in a terminal; 0 if they have no room.
+    pub(crate) fn width_in(self, size: TerminalSize) -> u16 {
+        if size.width >= self.width.saturating_add(self.beside) { self.width } else { 0 }
     }
 
-    /// Returns the width that decides which optional columns a table has. It never falls as the terminal grows, so the lists
-    /// take no column away when they appear.
-    pub(crate) fn assured_width(self) -> u16 {
-        match self.lists() {
-            0 => self.width.min(SCREEN),
-            lists => self.width - lists,
+    /// Returns the width that a screen can count on. It never falls as the terminal grows, so the lists take nothing away when
+    /// they appear.
+    pub(crate) fn assured_in(self, size: TerminalSize) -> u16 {
+        match self.width_in(size) {
+            0 => size.width.min(self.beside),
+            lists => size.width - lists,
         }
     }
 }
@@ -106,8 +109,8 @@ impl TerminalSize {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OptionalParts {
     pub banner: bool,
-    /// The lists of clusters and nodes, if they have room.
-    pub lists: bool,
+    /// The width of the lists of clusters and nodes.
+    pub lists: u16,
     pub tour: bool,
 }
 
@@ -134,7 +137,7 @@ impl FrameLayout {
         let footer = body.take_bottom(1);
         let tour = body.take_bottom(u16::from(shown.tour));
         let notice = { body }.take_bottom(1);
-        let lists = body.take_left(if shown.lists { size.lists() } else { 0 });
+        let lists = body.take_left(shown.lists);
         Self { header, banner, lists, body, notice, tour, footer }
     }
 
@@ -230,7 +233,9 @@ mod tests {
 
     #[test]
     fn a_wider_terminal_never_assures_less() {
-        let widths: Vec<u16> = (60..=300).map(|width| TerminalSize { width, height: 24 }.assured_width()).collect();
+        let widths: Vec<u16> = (60..=300)
+            .map(|width| Lists { width: 25, beside: 90 }.assured_in(TerminalSize { width, height: 24 }))
+            .collect();
         assert!(widths.is_sorted(), "{widths:?}");
     }
 

@@ -11,6 +11,7 @@ mod ascii;
 mod clipboard;
 pub mod config;
 pub mod dialogs;
+mod distinct;
 pub mod filter;
 pub mod layout;
 pub mod model;

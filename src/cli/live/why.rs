@@ -19,9 +19,9 @@ use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::usage::UsageQuery;
-use pinnace_core::swarm::{GroupKey, Node, NodeState, Service};
+use pinnace_core::swarm::{GroupKey, Node, NodeState, Service, TaskState};
 use pinnace_core::text::command::Command;
-use pinnace_core::text::name_list::{join_names, plural};
+use pinnace_core::text::name_list::{counted, join_names, plural};
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
@@ -228,6 +228,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
         for condition in &report.conditions {
             document.paragraph("", name.clone() + Tone::Warning.of(condition.describe(now)));
         }
+        document.paragraph("  ", Tone::Quiet.of(describe_node(world, node)));
         for absence in absences(world, node) {
             document.paragraph("  ", absence.describe(now));
         }
@@ -361,4 +362,15 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
         next: None,
         circumstances: Circumstances::default(),
     }
+}
+
+/// Names the role of a node, its running tasks and its labels.
+fn describe_node(world: &World, node: &Node) -> String {
+    let tasks = world.tasks_on_node(&node.id, Time(i64::MIN)).filter(|_| node.state == NodeState::Ready);
+    let running = tasks.map(|tasks| tasks.iter().filter(|task| task.state == TaskState::Running).count());
+    let mut parts = vec![if node.leader { "leader".to_owned() } else { node.role.to_string() }];
+    parts.extend(running.map(|count| counted(count, "running task")));
+    let labels: Vec<String> = node.labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    parts.extend((!labels.is_empty()).then(|| format!("labels {}", labels.join(", "))));
+    parts.join(" · ")
 }

@@ -137,7 +137,7 @@ fn difference(step: &HistoryUnit, is_verbose: bool) -> String {
         _ if !step.changes.is_empty() => step.changes.join(" · "),
         (Some(before), Some(after), _) => format!("{before} → {after}"),
         (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
-        (.., Some(parts)) => format!("{from} → {to} with the earlier {parts}"),
+        (.., Some(parts)) => format!("{from} → {to}, restoring {parts}"),
         _ if from == to => to,
         _ => format!("{from} → {to}"),
     }

@@ -4,8 +4,10 @@ use serde_json::json;
 
 use crate::lab::{Group, Image, Lab, Program, Said, name, part, wait_for};
 
+type Label = (&'static str, &'static str);
+
 /// Each service with its repository and a label. Two share their image.
-const STACKS: [[(&str, &str, Option<(&str, &str)>); 4]; 3] = [
+const STACKS: [[(&str, &str, Option<Label>); 4]; 3] = [
     [("web", "blog", None), ("cron", "blog", None), ("crash", "crash", None), ("docs", "docs", None)],
     [
         ("api", "api", None),
@@ -127,6 +129,6 @@ fn four_nights() {
     wait_for("the first write of the blog's update", 120, || (engine.image(cron) == blog.pinned()).then_some(()));
     assert!(std::process::Command::new("kill").args(["-9", &killed.pid().to_string()]).status().unwrap().success());
     killed.reap();
-    assert!(fleet.run().exit(0).has("of an earlier refresh has not ended"));
+    assert!(fleet.run().exit(0).err.contains("of an earlier refresh has not ended"));
     assert_eq!(fleet.patches(), "3322 1300 3301");
 }

@@ -29,7 +29,7 @@ impl ChangeAdvance {
         let active = steps.filter(|(step, _)| step.action.is_active());
         let (mut all, mut count, mut newest) = (Self::default(), 0, None);
         for (planned, step) in active {
-            let (tasks, of) = tasks(planned, step);
+            let (tasks, of) = replaced_tasks(planned, step);
             (all.tasks, all.all_tasks) = (all.tasks + tasks, all.all_tasks + of);
             all.share += share(step, (tasks, of), (now, step.watch.unwrap_or(settle)));
             count += 1;
@@ -44,7 +44,7 @@ impl ChangeAdvance {
 
 /// Returns how many of a step's new tasks run, and how many it needs; 0 of 0 for a change that replaces none, and for a step
 /// that failed or is rolled back.
-fn tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
+pub fn replaced_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
     let is_forward =
         step.direction == Direction::Forward && !matches!(step.state, StepState::Failed | StepState::Superseded);
     if !is_forward {

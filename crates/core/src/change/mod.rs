@@ -12,7 +12,7 @@ mod record;
 mod state;
 mod wait;
 
-pub use advance::{ChangeAdvance, WHOLE};
+pub use advance::{ChangeAdvance, WHOLE, replaced_tasks};
 pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 pub use failure_hints::{READ_THE_LOGS, for_failure};
 pub(crate) use next::failed_members;

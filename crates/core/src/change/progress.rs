@@ -224,7 +224,7 @@ impl Progress {
         };
         let mut open = plan.active().filter(|(at, _)| !self.is_done(*at)).peekable();
         let is_calm = self.asking.is_none() && self.order.is_none() && !self.going_back && self.ended.is_none();
-        is_calm && open.peek().is_some() && open.all(is_watched)
+        is_calm && (open.peek().is_some() || !self.awaited_in_logs.is_empty()) && open.all(is_watched)
     }
 
     /// Returns whether a step that is not done has gone too far for an automatic rollback.

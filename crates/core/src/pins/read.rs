@@ -8,6 +8,7 @@ use super::{PinDoc, PinError, PinScope};
 use crate::finding::{Code, Severity};
 use crate::text::fuzzy::did_you_mean;
 use crate::text::source_text::SourceText;
+use crate::text::source_text::syntax_message;
 use crate::text::toml_entry::TomlEntry;
 
 /// The keys at the top of a document.
@@ -36,7 +37,7 @@ pub fn read(text: &str) -> PinDoc {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let at = error.span().unwrap_or(text.len()..text.len());
-        doc.syntax_error(at, error.message().trim().to_owned(), "");
+        doc.syntax_error(at, syntax_message(text, &error), "");
     }
     let source = SourceText::new("", text);
     doc.read_scope(&PinScope::Group, TomlEntry::all(&source, table.get_ref()));

@@ -5,6 +5,7 @@
 //! rules of replacement are those of swarmkit's `orchestrator/restart` package.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::image::registry::FactQuery;
 use crate::plan::{OtherInstances, TaskFate, TaskForecast};
@@ -16,6 +17,9 @@ use crate::swarm::{
 use crate::time::{Time, age};
 use crate::world::World;
 use crate::world::exposure::Exposure;
+
+/// The time that Docker gives a task to stop, unless its service says otherwise.
+const USUAL_STOP: Duration = Duration::from_secs(10);
 
 /// The number of tasks that the engine keeps of a slot by default; older ones are forgotten.
 const KEPT: usize = 5;
@@ -78,11 +82,8 @@ impl<'a> DrainForecast<'a> {
         }
         let has_successor = matches!(fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Stranded);
         let is_last = has_successor && self.is_last(service);
-        if is_last && fate == TaskFate::Moves {
-            why = match self.labelled {
-                Some(_) => "for its restart delay and its start elsewhere".to_owned(),
-                None => format!("for its stop (up to {}) and its start elsewhere", age(service.stop_grace)),
-            };
+        if is_last && fate == TaskFate::Moves && self.labelled.is_none() && service.stop_grace > USUAL_STOP {
+            why = format!("its stop may take {}", age(service.stop_grace));
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {

@@ -84,7 +84,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         deploy: draft.source,
         refresh: input.is_refresh,
         concurrent,
-        findings: gathered(draft.findings),
+        findings: gathered(without_echoes(draft.findings)),
         ..Plan::empty(input.group.clone(), input.kind, now)
     };
     plan.use_oldest_format();
@@ -102,6 +102,17 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
 /// Creates a finding about one service; as an error, it blocks only that service's step.
 pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
     Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
+}
+
+/// Leaves out that an image failed here, where a warning already says that the file brings it back.
+fn without_echoes(mut findings: Vec<Finding>) -> Vec<Finding> {
+    let warned =
+        findings.iter().filter(|finding| finding.is(Code::BringsBack) && finding.severity == Severity::Warning);
+    let warned: BTreeSet<String> = warned.flat_map(|finding| finding.services.clone()).collect();
+    let is_warned =
+        |finding: &Finding| !finding.services.is_empty() && finding.services.iter().all(|name| warned.contains(name));
+    findings.retain(|finding| !(finding.is(Code::FailedHere) && is_warned(finding)));
+    findings
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use crate::plan::Scope;
 use crate::reference::apart;
 use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode, Task};
 use crate::text::command::Command;
+use crate::text::grouped_as_met;
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, cut};
 use crate::text::sentence::statement;
@@ -261,8 +262,8 @@ impl Handover {
         if let Some(unread) = running_logs::describe_unread(&self.unread_logs) {
             let _ = writeln!(text, "\n{}", plain(&statement(&unread)));
         }
-        for (service, lines) in &self.logs {
-            let _ = writeln!(text, "\n## Log of {}\n", plain(service));
+        for (lines, services) in grouped_as_met(self.logs.iter().map(|(service, lines)| (lines, service))) {
+            let _ = writeln!(text, "\n## Log of {}\n", plain(&join_names(&services, usize::MAX)));
             text.extend(lines.iter().map(|line| format!("    {}\n", cut(line.clone(), LENGTH))));
         }
         text

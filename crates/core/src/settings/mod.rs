@@ -167,7 +167,7 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             // It fits every terminal, as it brings no colours of its own.
-            theme: "ansi16".to_owned(),
+            theme: "terminal".to_owned(),
             keymap: "default".to_owned(),
             ascii: false,
             read_only: false,

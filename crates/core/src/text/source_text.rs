@@ -61,10 +61,24 @@ impl<'t> SourceText<'t> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
         warnings.extend(errors.iter().take(WARNINGS).map(|error| {
             let span = error.span().unwrap_or(0..0);
-            self.warning(&span, error.message(), None)
+            self.warning(&span, syntax_message(self.text, error), None)
         }));
         table.into_inner()
     }
+}
+
+/// Describes an error of the TOML parser. A character that only looks like a blank or a quote is named, as nobody would see it.
+pub(crate) fn syntax_message(text: &str, error: &toml::de::Error) -> String {
+    let start = error.span().and_then(|span| text.get(..span.start)?.rfind('\n')).map_or(0, |at| at + 1);
+    let line = text[start..].split(['\n', '#']).next().unwrap_or_default();
+    let alike = line.chars().find_map(|c| match c {
+        '\u{a0}' | '\u{202f}' => Some((c, "a no-break space")),
+        '\u{2000}'..='\u{200d}' | '\u{3000}' => Some((c, "an unusual space")),
+        '\u{2018}' | '\u{2019}' | '\u{201c}' | '\u{201d}' => Some((c, "a curly quote")),
+        _ => None,
+    });
+    let named = alike.map(|(c, name)| format!("; this line has {name} (U+{:04X})", u32::from(c)));
+    format!("{}{}", error.message().trim(), named.unwrap_or_default())
 }
 
 /// A position in a file, kept after its text is gone.

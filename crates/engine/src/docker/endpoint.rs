@@ -141,7 +141,7 @@ impl EngineAddress {
             Self::Unix(path) => format!("unix://{}", clean(&path.to_string_lossy())),
             Self::Tcp(authority) | Self::Tls(authority, _) => format!("tcp://{}", clean(authority)),
             Self::Ssh(engine) => engine.0.target().to_string(),
-            Self::Memory(_) => "memory".to_owned(),
+            Self::Memory(_) => "demo".to_owned(),
         }
     }
 

@@ -133,7 +133,9 @@ impl RegistryClient {
     pub async fn look(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         let look = |image: ImageRef| {
             let inner = self.0.clone();
-            self.0.looks.join(key_of(&image), async move { inner.take_turn(&image.host, inner.learn(&image)).await })
+            self.0
+                .looks
+                .join(key_of(&image), async move { inner.take_turn(&image.host, Box::pin(inner.learn(&image))).await })
         };
         self.mirrored(image, look).await
     }
@@ -141,7 +143,7 @@ impl RegistryClient {
     /// Returns the digest that a reference names and the registry's limit, without a request that counts as a pull.
     pub(crate) async fn digest(&self, image: &ImageRef) -> Result<(Digest, Option<RateLimit>), LookupError> {
         let ask = |image: ImageRef| async move {
-            let digest = self.0.take_turn(&image.host, self.0.digest(&image)).await?;
+            let digest = self.0.take_turn(&image.host, Box::pin(self.0.digest(&image))).await?;
             Ok((digest, lock(&self.0.allowances).get(&image.host).copied()))
         };
         self.mirrored(image, ask).await
@@ -216,9 +218,9 @@ impl RegistryClient {
     pub async fn image_info(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
         let describe = |image: ImageRef| {
             let inner = self.0.clone();
-            self.0
-                .abouts
-                .join(key_of(&image), async move { inner.take_turn(&image.host, inner.describe(&image)).await })
+            self.0.abouts.join(key_of(&image), async move {
+                inner.take_turn(&image.host, Box::pin(inner.describe(&image))).await
+            })
         };
         self.mirrored(image, describe).await
     }

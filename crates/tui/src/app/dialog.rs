@@ -341,6 +341,11 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     }
 }
 
+/// Returns whether a window stands in front of the screen. The list of themes is there to look at the screen.
+pub(super) fn covers_screen(state: &State) -> bool {
+    !matches!(state.modal, None | Some(Dialog::FooterInput(_) | Dialog::Themes(..)))
+}
+
 /// Lists the keys that work on the top screen now.
 fn help(state: &State) -> Help {
     let selection = state.selection();

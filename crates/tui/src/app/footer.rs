@@ -21,7 +21,7 @@ use crate::widgets::styled_text::dotted;
 use crate::widgets::symbols;
 use crate::wrap::width;
 
-const MOST_KEYS: usize = 7;
+const MOST_KEYS: usize = 10;
 /// The number of keys that are worth more than the objects of their actions.
 const MAIN_KEYS: usize = 6;
 const MARGIN: usize = 1;
@@ -93,9 +93,13 @@ impl FooterKey {
         Some(Self { action, keys, name, object, obstacle: resolution.err() })
     }
 
-    /// A key that confirms keeps its place while it does not work, because it is what its screen is for.
+    /// A key that confirms stays while it does not work, because it is what its screen is for.
     fn is_shown(&self) -> bool {
-        self.action == Action::Apply || matches!(self.obstacle, None | Some(Unavailable::ShownJustNow))
+        self.action == Action::Apply || self.works()
+    }
+
+    fn works(&self) -> bool {
+        matches!(self.obstacle, None | Some(Unavailable::ShownJustNow))
     }
 
     fn cells(&self) -> usize {
@@ -130,6 +134,11 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
     let mut seen = BTreeSet::new();
     let wanted = wanted.into_iter().filter(|action| seen.insert(*action)).filter_map(entry);
     let mut keys: Vec<FooterKey> = wanted.take(MOST_KEYS - last.len()).collect();
+    // The first key is the one that a tired operator presses.
+    match keys.iter().position(FooterKey::works) {
+        Some(at) => keys[..=at].rotate_right(1),
+        None => keys.clear(),
+    }
 
     let room = usize::from(state.model.size.width) + GAP - MARGIN;
     let fits = |keys: &[FooterKey]| keys.iter().chain(&last).map(|key| key.cells() + GAP).sum::<usize>() <= room;

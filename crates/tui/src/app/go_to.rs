@@ -1,4 +1,4 @@
-//! The actions of the palette: moving in its list, and going to the chosen entry.
+//! Jumps: to the entry that was chosen in the palette, to a cluster, and to the settings of a service.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::swarm::GroupKey;
@@ -8,13 +8,17 @@ use pinnace_core::text::sanitize::clean;
 use crate::action::Action;
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, try_run};
+use crate::config::Key;
 use crate::dialogs::palette::{Palette, PaletteTarget, entries};
+use crate::model::Model;
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::ClusterId;
 use crate::motion;
 use crate::msg::Effect;
+use crate::screens::fleet::FocusedPane;
 use crate::screens::fleet::cluster_pane::{jump_to_cluster, jump_to_group, jump_to_service};
 use crate::screens::history::HistoryState;
+use crate::screens::service::{self, ServiceTab};
 use crate::screens::{Destination, fleet};
 use crate::widgets::hint;
 use crate::widgets::popup::PICKS;
@@ -61,8 +65,14 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
             stack::open(state, Destination::Node { cluster, id }, effects);
             exists
         }
-        PaletteTarget::Cluster(id) => go_to_cluster(state, id, effects),
-        PaletteTarget::Elsewhere(id, target) => go_to_cluster(state, id, effects) && go(state, *target, effects),
+        PaletteTarget::Cluster(id) => {
+            go_to_cluster(state, id, effects);
+            true
+        }
+        PaletteTarget::Elsewhere(id, target) => {
+            go_to_cluster(state, id, effects);
+            go(state, *target, effects)
+        }
         PaletteTarget::Change(group, id) => {
             let Some(entry) = state.model.world().history(&group).find(&id) else { return false };
             if entry.ticket.labels.state.is_terminal() {
@@ -108,10 +118,34 @@ fn go_to_group(state: &mut State, group: &GroupKey, effects: &mut Vec<Effect>) -
     true
 }
 
-fn go_to_cluster(state: &mut State, id: ClusterId, effects: &mut Vec<Effect>) -> bool {
+pub(super) fn go_to_cluster(state: &mut State, id: ClusterId, effects: &mut Vec<Effect>) {
     stack::leave_all(state, effects);
     jump_to_cluster(&mut state.model, &mut state.fleet, id);
-    true
+    state.refocus();
+}
+
+/// Returns the cluster that a digit stands for, if there are several.
+pub(super) fn cluster_of_key(model: &Model, key: Key) -> Option<ClusterId> {
+    let place = usize::try_from(key.text()?.to_digit(10)?).ok()?.checked_sub(1)?;
+    model.clusters.at(place).filter(|_| model.clusters.count() > 1)
+}
+
+/// Moves the cursor to the list of clusters.
+pub(super) fn clusters(state: &mut State, effects: &mut Vec<Effect>) {
+    stack::leave_all(state, effects);
+    (state.fleet.pane, state.fleet.cluster) = (FocusedPane::Clusters, state.model.active);
+}
+
+/// Shows the settings of the selected service.
+pub(super) fn settings(state: &mut State, effects: &mut Vec<Effect>) {
+    if state.screens.is_empty()
+        && let Ok(id) = state.selection().service_id().cloned()
+    {
+        open_service(state, &id, effects);
+    }
+    if let Some(OpenScreen::Service(screen)) = state.screens.last_mut() {
+        service::show(screen, ServiceTab::Settings);
+    }
 }
 
 /// Makes the palette of everything that is known now.

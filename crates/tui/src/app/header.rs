@@ -1,7 +1,7 @@
 //! The header line, and the banner below it.
 //!
 //! ```text
-//!  prod ✖3   edge ✖1   data ●               nodes ●●●○ wrk-1 drained   live 17:26
+//!  1:[prod] ✖3  2:edge ✖1  3:data ●         nodes ●●●○ wrk-1 drained   live 17:26
 //!  ! ghcr.io unreachable from mgr-1 since 02:03: restarts and deploys may hang
 //! ```
 
@@ -25,6 +25,7 @@ use crate::layout::FrameLayout;
 use crate::model::Model;
 use crate::model::banner::{Banner, banner};
 use crate::model::clusters::{self, ClusterId};
+use crate::screens::fleet::lists;
 use crate::screens::fleet::order::{NodeOrder, nodes_in_order};
 use crate::screens::{Destination, Intent};
 use crate::widgets::counts::ClusterSign;
@@ -46,9 +47,23 @@ const GAP: usize = 3;
 /// Draws the header, and the banner if there is one.
 pub fn view(frame: &mut Frame<'_>, layout: &FrameLayout, state: &State) {
     let (model, area) = (&state.model, layout.header);
-    let room = usize::from(area.width).saturating_sub(1);
     frame.buffer_mut().set_style(area, model.theme().style(StyleRole::Header));
+    draw(frame, area, 0, &line(layout, state).0);
+    if let Some(banner) = banner(model) {
+        let mut pen = LineBuilder::new(model.theme(), usize::from(area.width).saturating_sub(1));
+        put_banner(&mut pen, state, &banner);
+        draw(frame, layout.banner, 0, &pen.line());
+    }
+}
 
+/// Returns the cluster whose name is at a column of the header.
+pub(super) fn cluster_at(layout: &FrameLayout, state: &State, column: usize) -> Option<ClusterId> {
+    line(layout, state).1.into_iter().find(|(_, end)| column < *end).map(|(id, _)| id)
+}
+
+/// Builds the header, and returns it with the column at which each of its clusters ends.
+fn line(layout: &FrameLayout, state: &State) -> (Line<'static>, Vec<(ClusterId, usize)>) {
+    let (model, room) = (&state.model, usize::from(layout.header.width).saturating_sub(1));
     let mut end = Vec::from_iter(awaited(model).map(|text| styled(StyleRole::Unknown, text)));
     end.extend(model.mouse.is_on.then(|| styled(StyleRole::Dim, "mouse on")));
     let (link, link_role) = link(model);
@@ -68,10 +83,10 @@ pub fn view(frame: &mut Frame<'_>, layout: &FrameLayout, state: &State) {
     } else {
         &[(ShownClusters::Active, ShownNodes::None)]
     };
-    let mut line = Line::default();
+    let (mut line, mut ends) = Default::default();
     for (clusters, nodes) in forms {
         let mut pen = LineBuilder::new(model.theme(), room);
-        put_clusters(&mut pen, model, *clusters);
+        ends = put_clusters(&mut pen, model, *clusters);
         for flag in &flags {
             pen.gap(GAP).put_all(flag);
         }
@@ -87,13 +102,7 @@ pub fn view(frame: &mut Frame<'_>, layout: &FrameLayout, state: &State) {
             break;
         }
     }
-    draw(frame, area, 0, &line);
-
-    if let Some(banner) = banner(model) {
-        let mut pen = LineBuilder::new(model.theme(), room);
-        put_banner(&mut pen, state, &banner);
-        draw(frame, layout.banner, 0, &pen.line());
-    }
+    (line, ends)
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -115,27 +124,35 @@ enum ShownNodes {
     None,
 }
 
-fn put_clusters(pen: &mut LineBuilder<'_>, model: &Model, shown: ShownClusters) {
-    let (mut gap, mut left_out) = (1, 0);
+fn put_clusters(pen: &mut LineBuilder<'_>, model: &Model, shown: ShownClusters) -> Vec<(ClusterId, usize)> {
+    let (room, mut gap, mut left_out, mut ends) = (pen.room(), 1, 0, Vec::new());
     for (id, cluster) in model.clusters.iter() {
         let sign = ClusterSign::of(cluster);
         let is_failing = sign.condition == Condition::Failing;
-        if id == model.active {
-            put_active(pen.gap(gap), model);
-        } else if shown == ShownClusters::All || (shown == ShownClusters::Troubled && is_failing) {
-            pen.gap(gap).put(StyleRole::Dim, &clean(cluster.title()));
-        } else {
+        if id != model.active && shown != ShownClusters::All && (shown != ShownClusters::Troubled || !is_failing) {
             left_out += usize::from(is_failing);
             continue;
+        }
+        pen.gap(gap);
+        let (role, digit) = lists::digit(model, model.clusters.place(id));
+        if shown != ShownClusters::Active && !digit.trim().is_empty() {
+            pen.put(role, &digit.replace(' ', ":"));
+        }
+        if id == model.active {
+            put_active(pen, model);
+        } else {
+            pen.put(StyleRole::Dim, &clean(cluster.title()));
         }
         let (role, text) =
             if shown == ShownClusters::Active { (StyleRole::Dim, clean(&cluster.endpoint)) } else { sign.brief() };
         pen.gap(1).put(role, &text);
-        gap = GAP;
+        ends.push((id, room - pen.room()));
+        gap = GAP - 1;
     }
     if left_out > 0 && shown == ShownClusters::Counted {
         pen.gap(GAP).put(StyleRole::Failing, &format!("✖ {}", counted(left_out, "other")));
     }
+    ends
 }
 
 /// Writes the name of the active cluster, in its accent if the operator chose one.
@@ -252,7 +269,7 @@ fn guard(model: &Model) -> Option<(&'static str, StyleRole)> {
 /// Says which registry has not answered yet, and for how long, once that takes noticeably long.
 fn awaited(model: &Model) -> Option<String> {
     // What is wrong needs the room of a narrow terminal.
-    let (host, since) = model.cluster().facts.awaited().filter(|_| !model.frame_layout().lists.is_empty())?;
+    let (host, since) = model.cluster().facts.awaited().filter(|_| model.has_lists())?;
     let seconds = model.now.since(since).as_secs();
     (seconds > 0).then(|| format!("asking {} {seconds} s", middle(&clean(&host), 24)))
 }

@@ -346,6 +346,8 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             state.model.is_pane_hidden = !state.model.is_pane_hidden;
             observed::outdate_rows(state);
         }
+        Action::Settings => go_to::settings(state, effects),
+        Action::Cluster => go_to::clusters(state, effects),
         Action::CopyFix => copy_fix(state, effects),
         Action::Report => handover::open(state),
         Action::Back => leave(state, effects),

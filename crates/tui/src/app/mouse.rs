@@ -5,9 +5,11 @@
 use std::time::Duration;
 
 use crate::action::{Action, KeyContext};
-use crate::app::{Dialog, State, footer, try_run};
+use crate::app::{Dialog, State, footer, go_to, header, try_run};
+use crate::model::clusters::ClusterId;
 use crate::msg::{Effect, MouseInput};
 use crate::screens::Click;
+use crate::screens::fleet::lists::{self, Item};
 
 /// The longest time between the two clicks of a double click.
 const DOUBLE: Duration = Duration::from_millis(500);
@@ -49,13 +51,10 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
             .item_at(state.model.frame_layout().dialogs(), column, row)
             .map(|clicked| Click::Item { selected: palette.at, clicked }),
         Some(_) => None,
+        None if let Some(id) = cluster_at(state, column, row) => return go_to::go_to_cluster(state, id, effects),
+        // The nodes are at the end of the header.
         None if state.screens.is_empty() && row == state.model.frame_layout().header.y => {
-            // The clusters are at its beginning, and the nodes at its end.
-            Some(Click::Press(if column < state.model.size.width / 2 {
-                Action::PreviousPane
-            } else {
-                Action::NextPane
-            }))
+            (column >= state.model.size.width / 2).then_some(Click::Press(Action::NextPane))
         }
         None => {
             let (screen, model) = state.top_mut();
@@ -80,6 +79,17 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
             _ => Action::Open,
         };
         try_run(state, action, effects);
+    }
+}
+
+/// Returns the cluster whose name is at a cell of the screen, if there are several.
+fn cluster_at(state: &State, column: u16, row: u16) -> Option<ClusterId> {
+    let layout = state.model.frame_layout();
+    match lists::item_at(&state.model, &state.fleet, column, row) {
+        _ if state.model.clusters.count() < 2 => None,
+        Some(Item::Cluster(id)) => Some(id),
+        _ if row == layout.header.y => header::cluster_at(&layout, state, column.into()),
+        _ => None,
     }
 }
 

@@ -38,6 +38,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
         touched.extend(one.world.apply(seen, now));
     }
 
+    one.widest.count_tasks(&one.world, &touched);
     let world = &one.world;
     let known = one.ailing.iter().filter_map(|id| world.services.get(id));
     let candidates = known.chain(touched.iter().flat_map(|group| world.members(group)));

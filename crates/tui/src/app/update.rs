@@ -232,6 +232,10 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
     state.pending.push(key);
     match state.model.config.keymap.lookup(context, &state.pending) {
         KeyMatch::Pending => {}
+        KeyMatch::Run(Action::Cluster) if let Some(id) = go_to::cluster_of_key(&state.model, key) => {
+            state.pending.clear();
+            go_to::go_to_cluster(state, id, effects);
+        }
         KeyMatch::Run(action) => {
             state.pending.clear();
             // `esc` is pressed to close whatever is open; if nothing is, there is nothing to explain.

@@ -5,6 +5,7 @@
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
+use ratatui::style::{Modifier, Style};
 use ratatui::text::Line;
 
 use crate::app::{Dialog, State, dialog, footer, header, tour};
@@ -32,11 +33,18 @@ pub fn view(frame: &mut Frame<'_>, state: &State) {
     header::view(frame, &layout, state);
     fleet::lists::view(frame, layout.lists, model, &state.fleet);
     state.top().draw(frame, model);
+    if dialog::covers_screen(state) {
+        dim(frame, layout.dialogs());
+    }
     dialog::view(frame, layout.dialogs(), state);
     footer::notice(frame, layout.notice, model);
     tour::view(frame, layout.tour, state);
     footer::view(frame, layout.footer, state);
     fit_terminal(frame, model);
+}
+
+fn dim(frame: &mut Frame<'_>, area: Rect) {
+    frame.buffer_mut().set_style(area, Style::new().add_modifier(Modifier::DIM).remove_modifier(Modifier::BOLD));
 }
 
 fn fit_terminal(frame: &mut Frame<'_>, model: &Model) {

@@ -15,7 +15,8 @@ pub(crate) static KEYMAPS: [SourceText<'static>; 3] =
     texts!["keymaps/default.toml", "keymaps/vim.toml", "keymaps/emacs.toml"];
 
 /// The compiled-in themes.
-pub(crate) static THEMES: [SourceText<'static>; 5] = texts![
+pub(crate) static THEMES: [SourceText<'static>; 6] = texts![
+    "themes/terminal.toml",
     "themes/night.toml",
     "themes/day.toml",
     "themes/contrast.toml",

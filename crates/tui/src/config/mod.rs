@@ -155,8 +155,8 @@ mod tests {
     fn without_a_users_texts_there_is_nothing_to_warn_of() {
         let (config, warnings) = load(&ConfigTexts::default());
         assert_eq!(warnings, []);
-        assert_eq!((config.theme.name(), config.keymap.name()), ("ansi16", "default"));
-        assert_eq!((config.themes.len(), config.keymaps().len()), (5, 3));
+        assert_eq!((config.theme.name(), config.keymap.name()), ("terminal", "default"));
+        assert_eq!((config.themes.len(), config.keymaps().len()), (6, 3));
         assert!(Keymap::names(&[]).into_iter().all(|name| Keymap::load(name, &[]).1.is_empty()));
     }
 

@@ -16,6 +16,10 @@ use super::source_text::{ConfigWarning, SourceText};
 
 /// The theme that all others inherit from.
 pub(super) const ROOT: &str = "night";
+/// The colours that the default theme has in place of the terminal's yellow and cyan.
+const AMBER: Color = Color::Indexed(136);
+const TEAL: Color = Color::Indexed(31);
+
 /// A style for every role.
 ///
 /// [`StyleRole::Screen`] is applied to the whole area first; the other roles set only what differs from it.
@@ -48,11 +52,22 @@ impl Theme {
         self.styles.get(role.into() as usize).copied().unwrap_or_default()
     }
 
-    /// Returns a colour for plain text on the background of a role. The terminal's own may be dark or light.
-    pub(crate) fn plain_text_on(&self, role: StyleRole) -> Option<Color> {
-        let ground = self.style(role).bg.filter(|ground| matches!(ground, Color::Rgb(..) | Color::Indexed(_)))?;
-        let is_dark = color::contrast((255, 255, 255), color::rgb(ground)?) >= 4.5;
-        Some(Color::Indexed(if is_dark { 255 } else { 16 }))
+    /// Returns a colour that can be read on the background of a role. The terminal's own colours suit its own background, which may
+    /// be dark or light: on a fixed one, each is replaced by a fixed colour of its hue.
+    pub(crate) fn legible_on(&self, role: StyleRole, text: Color) -> Color {
+        let (on_dark, on_light) = match text {
+            Color::Reset => (255, 16),
+            Color::Red | Color::LightRed => (210, 124),
+            Color::Green | Color::LightGreen => (114, 22),
+            Color::Yellow | Color::LightYellow | AMBER => (221, 94),
+            Color::Blue | Color::LightBlue => (111, 19),
+            Color::Magenta | Color::LightMagenta => (183, 90),
+            Color::Cyan | Color::LightCyan | TEAL => (116, 23),
+            _ => return text,
+        };
+        let ground = self.style(role).bg.filter(|ground| matches!(ground, Color::Rgb(..) | Color::Indexed(_)));
+        let Some(ground) = ground.and_then(color::rgb) else { return text };
+        Color::Indexed(if color::contrast((255, 255, 255), ground) >= 4.5 { on_dark } else { on_light })
     }
 
     /// Returns the same theme, reduced to the colours a terminal can show.
@@ -112,7 +127,7 @@ mod tests {
 
     #[test]
     fn text_can_be_read_on_every_ground() {
-        for theme in shipped().iter().filter(|theme| theme.name() != "ansi16") {
+        for theme in shipped().iter().filter(|theme| !["terminal", "ansi16"].contains(&theme.name())) {
             assert_legible(theme, 4.5);
             assert_legible(&theme.for_depth(ColorDepth::Ansi256), 4.5);
             assert_legible(&theme.for_depth(ColorDepth::Ansi16), 4.5);
@@ -122,7 +137,25 @@ mod tests {
     }
 
     #[test]
-    fn the_default_has_only_the_terminals_own_colours() {
+    fn the_default_can_be_read_on_black_on_white_and_when_selected() {
+        let (theme, _) = Theme::load("terminal", &[]);
+        let selection = theme.style(StyleRole::Selection).bg.and_then(rgb).unwrap();
+        for role in StyleRole::ALL {
+            let own = theme.style(*role).fg.unwrap_or_default();
+            let selected = theme.legible_on(StyleRole::Selection, own);
+            assert!(
+                matches!(selected, Color::Indexed(16..)) && contrast(rgb(selected).unwrap(), selection) >= 4.5,
+                "{role}"
+            );
+            assert!(![Color::Yellow, Color::Cyan].contains(&own), "{role}");
+        }
+        for (colour, ground) in [AMBER, TEAL].into_iter().flat_map(|colour| [0, 255].map(|grey| (colour, grey))) {
+            assert!(contrast(rgb(colour).unwrap(), (ground, ground, ground)) >= 3.0, "{colour} on {ground}");
+        }
+    }
+
+    #[test]
+    fn ansi16_has_only_the_terminals_own_colours() {
         let (theme, _) = Theme::load("ansi16", &[]);
         let own = [Color::Red, Color::Yellow, Color::Green, Color::Cyan, Color::Magenta];
         for role in StyleRole::ALL {

@@ -27,7 +27,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
         ]),
         ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
         ("LOOK", &[
-            Action::Open, Action::Details, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Usage, Action::MeasureNodes, Action::Inspect, Action::Files, Action::Values,
+            Action::Open, Action::Details, Action::Settings, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Usage, Action::MeasureNodes, Action::Inspect, Action::Files, Action::Values,
             Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap, Action::RawLines,
         ]),
         ("FIND", &[
@@ -35,7 +35,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::AllClusters, Action::FlatList, Action::ToggleFold,
         ]),
         ("SHARE", &[Action::Report, Action::Copy, Action::CopyFix, Action::SavePlan, Action::SaveLog]),
-        ("MOVE", &[Action::NextPane, Action::ToggleNodes, Action::Top, Action::Bottom, Action::Back]),
+        ("MOVE", &[Action::NextPane, Action::Cluster, Action::ToggleNodes, Action::Top, Action::Bottom, Action::Back]),
         ("CONSOLE", &[Action::Palette, Action::Login, Action::ThemePicker, Action::Quit]),
     ]
 };

@@ -1,4 +1,4 @@
-//! The badges beside the images of services, and what they mean.
+//! The badges of services, and what they mean.
 
 use pinnace_core::history::returned;
 use pinnace_core::image::registry::{Fact, Facts, ResolvedImage};
@@ -8,7 +8,7 @@ use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::timeline::Health;
 use pinnace_core::world::World;
 
-/// A badge beside a service's image.
+/// Something notable about a service besides its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Badge {
     /// A rollout that is paused, beside a state that says something worse or nothing of it.
@@ -36,7 +36,7 @@ pub enum Badge {
 }
 
 impl Badge {
-    /// All badges, in the order in which they stand beside an image.
+    /// All badges, the most notable first.
     pub(crate) const ALL: [Self; 11] = [
         Self::Paused,
         Self::Returned,
@@ -68,9 +68,18 @@ impl Badge {
         }
     }
 
-    /// Returns whether it needs no action now.
-    pub(crate) fn is_minor(self) -> bool {
-        matches!(self, Self::ByTag | Self::TagMoved | Self::TagRemoved | Self::BaseOld)
+    /// Returns its words in the line below a row; `None` if it needs no action now, and stands in a column.
+    pub(crate) fn news(self) -> Option<&'static str> {
+        match self {
+            Self::Paused => Some("update paused"),
+            Self::Returned => Some("a rolled-back version has returned"),
+            Self::Drifted => Some("drift from its pin"),
+            Self::Gone => Some("image not found"),
+            Self::RolledBack => Some("update rolled back"),
+            Self::Restarted => Some("a task restarted"),
+            Self::Recovered => Some("recovered from failures"),
+            Self::ByTag | Self::TagMoved | Self::TagRemoved | Self::BaseOld => None,
+        }
     }
 
     /// Explains a badge about the service's image in one sentence; `None` for the others, which other facts explain.

@@ -9,6 +9,7 @@ pub mod nodes;
 pub(crate) mod permanent_fix;
 pub(crate) mod returned;
 pub(crate) mod rollback;
+mod room;
 pub(crate) mod root_cause;
 pub mod selection;
 pub(crate) mod service_settings;
@@ -30,14 +31,13 @@ use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_core::text::sanitize::{clean, cut};
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::World;
-use ratatui::layout::Rect;
 
 use self::clusters::{ClusterId, ClusterState, Clusters};
 use self::rollback::SelectedRollback;
 use self::tour::Tour;
 use crate::action::KeyContext;
 use crate::config::{Config, Theme};
-use crate::layout::{FrameLayout, OptionalParts, Panes, TerminalSize};
+use crate::layout::TerminalSize;
 
 /// What every screen and dialog may read.
 #[derive(Clone, Debug)]
@@ -136,31 +136,6 @@ impl Model {
     /// Returns whether the console shows the screen that it starts with.
     pub(crate) fn is_at_home(&self) -> bool {
         self.focus.screen == KeyContext::Fleet
-    }
-
-    /// Divides the terminal into the parts that every screen has. A log needs the whole width.
-    pub(crate) fn frame_layout(&self) -> FrameLayout {
-        let shown = OptionalParts {
-            banner: banner::banner(self).is_some(),
-            lists: !self.are_lists_hidden && self.focus.screen != KeyContext::Logs,
-            tour: self.tour.as_ref().is_some_and(|tour| !tour.away),
-        };
-        FrameLayout::new(self.size, shown)
-    }
-
-    /// Returns the area of a screen, with its borders.
-    pub(crate) fn body(&self) -> Rect {
-        self.frame_layout().body
-    }
-
-    /// Divides the screen for a table with so many lines of rows, and a pane that would like to have so many lines.
-    pub(crate) fn panes(&self, rows: usize, pane_lines: usize) -> Panes {
-        Panes::new(self.body(), rows, pane_lines)
-    }
-
-    /// Returns the most lines of rows that a table can have above a pane that asks for nothing.
-    pub(crate) fn page(&self) -> usize {
-        self.panes(usize::MAX, 0).page()
     }
 
     /// Returns the time since the last key, or since the start.

@@ -334,6 +334,11 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::Variables => {
             Ok(Intent::ShowVariables { cluster: selection.cluster, service: selection.service_id()?.clone() })
         }
+        Action::Settings => selection.service_id().map(|_| Intent::Console(action)),
+        Action::Cluster if model.clusters.count() < 2 => {
+            Err(Unavailable::Obstacle("this console has one cluster".to_owned()))
+        }
+        Action::Cluster => Ok(Intent::Console(action)),
         Action::Shell => shell::of_selection(model, selection).map(Intent::Shell),
         Action::PickImage => commands::pick_image(model, selection),
         Action::NodeActions => Ok(Intent::PickNodeAction(vec![commands::selected_node(model, selection)?.id.clone()])),

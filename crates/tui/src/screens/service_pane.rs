@@ -86,9 +86,10 @@ impl ServiceFacts {
     fn of(model: &Model, screen: &dyn Screen, cluster: &ClusterState, service: &Service) -> Self {
         let found = diagnosis(cluster, service);
         let mut evidence = reported(model, cluster, service, &found);
-        evidence.extend(usage::lines(model, &cluster.world, service));
+        evidence.extend(usage::measured(model, &cluster.world, service));
         evidence.extend(circumstances(model, cluster, service, &found));
         evidence.extend(image(model, cluster, service));
+        evidence.extend(usage::unmeasured(model, &cluster.world, service));
         let mut conclusion = conclusion(model, screen, &found);
         if let Some(erring) = Erring::of(&cluster.world, service) {
             conclusion.splice(..0, erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));

@@ -22,6 +22,9 @@ use crate::widgets::pane::Pane;
 use crate::widgets::styled_text::{StyledText, plain, styled};
 use crate::widgets::{finding, hint};
 
+/// The width of a column with the brief form of a check.
+pub(crate) const CHECK: usize = 19;
+
 pub(crate) const FAILED_HERE: &str = "failed or undone";
 
 /// Names a finding in a few words.
@@ -176,6 +179,13 @@ impl CheckedImage<'_> {
             _ => format!("{} of {} nodes", fitting.len(), nodes.len()),
         };
         let used: BTreeSet<String> = fitting.iter().map(|node| node.platform.to_string()).collect();
-        Some(Check::passed(format!("fits {place}"), format!("Fits {place} ({})", Vec::from_iter(used).join(", "))))
+        let (sign, role) =
+            if fitting.len() == nodes.len() { ("✓", StyleRole::Ok) } else { ("!", StyleRole::Warning) };
+        Some(Check::new(
+            sign,
+            role,
+            format!("fits {place}"),
+            format!("Fits {place} ({})", Vec::from_iter(used).join(", ")),
+        ))
     }
 }

@@ -8,11 +8,12 @@ use pinnace_core::text::sanitize::is_printable_ascii;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
+use crate::widgets::styled_text::text_width;
 use crate::wrap::{end, left, width, wrapped};
 
 /// A line under construction.
@@ -129,6 +130,17 @@ pub fn draw(frame: &mut Frame<'_>, area: Rect, row: usize, line: &Line<'_>) {
     }
 }
 
+/// Draws a text in parts as [`draw`] draws a line. One that is too long loses its end.
+pub(crate) fn draw_parts(frame: &mut Frame<'_>, area: Rect, row: usize, theme: &Theme, parts: &[(StyleRole, String)]) {
+    let room = usize::from(area.width);
+    let line = match text_width(parts) {
+        0 => return,
+        cells if cells > room => LineBuilder::new(theme, room).put_all(parts).line(),
+        _ => parts.iter().map(|(role, text)| Span::styled(text.as_str(), theme.style(*role))).collect(),
+    };
+    draw(frame, area, row, &line);
+}
+
 /// Draws a text in some columns of a row of the buffer, and returns the column behind it. The search for graphemes would be
 /// half of a frame's work, so ASCII is drawn without it.
 fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, style: Style) -> u16 {
@@ -151,7 +163,6 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, acti
     // Dim text is hard to read on a selection.
     let style =
         if active { Style::new().remove_modifier(Modifier::DIM).patch(theme.style(role)) } else { theme.style(role) };
-    let plain = theme.plain_text_on(role).unwrap_or(Color::Reset);
     for position in row.positions() {
         let Some(cell) = frame.buffer_mut().cell_mut(position) else { continue };
         if active && position.x == row.x {
@@ -161,9 +172,8 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, acti
                 cell.modifier |= Modifier::REVERSED;
             }
         }
-        if cell.set_style(style).fg == Color::Reset {
-            cell.fg = plain;
-        }
+        cell.set_style(style);
+        cell.fg = theme.legible_on(role, cell.fg);
     }
 }
 

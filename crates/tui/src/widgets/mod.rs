@@ -9,6 +9,7 @@ pub(crate) mod image_checks;
 pub(crate) mod line_builder;
 pub(crate) mod line_input;
 pub(crate) mod live_log;
+pub(crate) mod node_page;
 pub(crate) mod node_summary;
 pub(crate) mod pane;
 pub(crate) mod popup;

@@ -31,7 +31,7 @@ pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> 
     let theme = model.theme();
     let block = Block::bordered()
         .border_set(ratatui::symbols::border::ROUNDED)
-        .border_style(theme.style(StyleRole::Border))
+        .border_style(theme.style(StyleRole::Accent))
         .title(format!(" {title} "))
         .title_style(theme.style(StyleRole::Screen).patch(theme.style(StyleRole::Title)))
         .style(theme.style(StyleRole::Screen).patch(theme.style(StyleRole::Popup)));

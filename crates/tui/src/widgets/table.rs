@@ -1,39 +1,37 @@
-//! The table of every screen. Its columns get the widths that the rows on the screen need.
+//! The table of every screen. A column whose texts change without a key gets its width in advance, so that nothing moves.
 
 use ratatui::Frame;
-use ratatui::layout::{Constraint, Margin};
-use ratatui::widgets::{Cell, Row as WidgetRow, Table as TableWidget};
+use ratatui::layout::{Margin, Rect};
 
 use crate::config::StyleRole;
+use crate::distinct::fitted;
 use crate::layout::{Area as _, Panes, at_line, scrolled, to_cells};
 use crate::model::Model;
 use crate::motion::ListState;
-use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
-use crate::widgets::styled_text::{StyledText, styled, text_width, without_middle};
+use crate::widgets::line_builder::{draw, draw_parts, plain_line, select};
+use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::wrap::width;
 
 /// The blanks between two columns.
 const GAP: usize = 2;
-/// The cells that optional columns leave to the last one, if its texts are that long.
-const PROSE: usize = 24;
+/// The borders of a table, and the blanks inside them.
+const MARGINS: usize = 4;
+/// The cells that tags and the last column keep until names are cut, and that names keep until all are.
+const SHORT: usize = 16;
 
-/// The cells that names keep before a tag is cut.
-const SHORT_NAME: usize = 13;
-
-/// What becomes of a column when the table is too wide.
+/// What becomes of a column when the table is too wide, in the order in which they give way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fit {
-    /// It keeps its width.
-    Whole,
     /// It is left out; of several, the last first.
     Optional,
-    /// It is the last column: it gets what the others leave, and its texts lose their ends. Unless it keeps some cells, it is left out
-    /// before a name is cut.
+    /// It is the last column: it gets what the others leave, and its texts lose their ends. Without a least width, it is left out.
     Rest,
-    /// Names lose their middles, once the optional columns are left out.
-    Name,
-    /// Tags lose their middles, once the names are short.
+    /// Tags are shortened, as [`fitted`] does it.
     Tag,
+    /// Names are shortened in the same way.
+    Name,
+    /// It keeps its width.
+    Whole,
 }
 
 #[derive(Clone, Debug)]
@@ -43,33 +41,35 @@ pub(crate) struct Column {
     is_right: bool,
     /// A column with a least width is shown even if it is blank.
     least: usize,
-    /// The cells that it never gives up, if its texts are that long.
-    kept: usize,
-    /// The width that decides which columns have room, in place of that of the rows on the screen.
-    expected: Option<usize>,
+    /// The width that it wants, in place of that of the rows on the screen.
+    size: Option<usize>,
 }
 
 impl Column {
     pub(crate) fn new(heading: impl Into<String>, fit: Fit) -> Self {
-        Self { heading: heading.into(), fit, is_right: false, least: 0, kept: 0, expected: None }
+        Self { heading: heading.into(), fit, is_right: false, least: 0, size: None }
     }
 
     pub(crate) fn right(self) -> Self {
         Self { is_right: true, ..self }
     }
 
-    pub(crate) fn keeping(self, cells: usize) -> Self {
-        Self { kept: cells, ..self }
-    }
-
-    /// Keeps the columns of a table the same whichever rows are on the screen.
-    pub(crate) fn expecting(self, cells: usize) -> Self {
-        Self { expected: Some(cells), ..self }
+    /// Gives it one width, whichever rows are on the screen. 0 leaves it out.
+    pub(crate) fn sized(self, cells: usize) -> Self {
+        Self { size: Some(cells), ..self }
     }
 
     pub(crate) fn at_least(self, cells: usize) -> Self {
         Self { least: cells, ..self }
     }
+
+    fn least(&self) -> usize {
+        width(&self.heading).max(self.least)
+    }
+}
+
+fn total(widths: &[usize]) -> usize {
+    widths.iter().filter(|cells| **cells > 0).map(|cells| cells + GAP).sum::<usize>().saturating_sub(GAP)
 }
 
 #[derive(Clone, Debug, Default)]
@@ -127,85 +127,78 @@ impl Table {
         Self { rows: vec![Row::line(styled(role, why))], ..Self::default() }
     }
 
-    /// Returns the width of each column in lines of `room` cells; 0 for one that is left out. Optional columns have to fit into
-    /// `assured` cells.
+    /// Returns the width of each column in lines of `room` cells; 0 for one that is left out. Which columns there are, and how
+    /// wide the names, depends only on the `assured` cells.
     fn widths(&self, room: usize, assured: usize) -> Vec<usize> {
-        let mut widths: Vec<usize> = (0..self.columns.len()).map(|at| self.needed(at)).collect();
-        let total = |widths: &[usize]| {
-            let shown = widths.iter().filter(|cells| **cells > 0);
-            shown.map(|cells| cells + GAP).sum::<usize>().saturating_sub(GAP)
-        };
+        let wanted: Vec<usize> = (0..self.columns.len()).map(|at| self.wanted(at)).collect();
+        let mut widths = wanted.clone();
         let with_fit = |fit| (0..self.columns.len()).filter(move |at| self.columns[*at].fit == fit);
 
-        let mut rest = with_fit(Fit::Rest).find(|at| widths[*at] > 0);
-        if let Some(at) = rest {
-            widths[at] = widths[at].min(PROSE).max(self.least(at));
-        }
-        let mut expected: Vec<usize> =
-            self.columns.iter().zip(&widths).map(|(column, cells)| column.expected.unwrap_or(*cells)).collect();
         for at in with_fit(Fit::Optional).rev() {
-            if total(&expected) > assured {
-                (widths[at], expected[at]) = (0, 0);
+            if total(&widths) > assured {
+                widths[at] = 0;
             }
         }
-        let is_crowded = |at: &mut usize| {
-            self.columns[*at].least + self.columns[*at].kept == 0
-                && total(&expected) + self.least(*at) > assured + expected[*at]
-        };
-        if let Some(at) = rest.take_if(is_crowded) {
-            widths[at] = 0;
-        }
+        let rest = with_fit(Fit::Rest).find(|at| widths[*at] > 0);
         if let Some(at) = rest {
-            widths[at] = (widths[at] + room).saturating_sub(total(&widths)).max(self.least(at));
+            widths[at] = self.columns[at].least().max(1);
+            if total(&widths) > assured && self.columns[at].least == 0 {
+                widths[at] = 0;
+            }
         }
-        for _ in room..total(&widths) {
-            let long_name = with_fit(Fit::Name).max_by_key(|at| widths[*at]).filter(|at| widths[*at] > SHORT_NAME);
-            let widest = with_fit(Fit::Name).chain(with_fit(Fit::Tag)).max_by_key(|at| widths[*at]);
-            let widest = widest.filter(|at| widths[*at] > self.least(*at));
-            if let Some(at) = long_name.or(widest).or(rest).filter(|at| widths[*at] > 1) {
+        let turns: [(&[Fit], usize); 4] = [
+            (&[Fit::Tag], SHORT),
+            (&[Fit::Rest], SHORT),
+            (&[Fit::Name], SHORT),
+            (&[Fit::Tag, Fit::Rest, Fit::Name], 1),
+        ];
+        for (fits, floor) in turns {
+            for _ in assured..total(&widths) {
+                let widest = fits.iter().flat_map(|fit| with_fit(*fit)).max_by_key(|at| widths[*at]);
+                let Some(at) = widest.filter(|at| widths[*at] > floor) else { break };
                 widths[at] -= 1;
             }
+        }
+
+        for _ in total(&widths)..room {
+            let cut = with_fit(Fit::Tag).filter(|at| widths[*at] < wanted[*at]).min_by_key(|at| widths[*at]);
+            let Some(at) = cut else { break };
+            widths[at] += 1;
         }
         widths
     }
 
-    fn least(&self, at: usize) -> usize {
+    /// Returns the width that a column would have with room enough; 0 if it is blank.
+    fn wanted(&self, at: usize) -> usize {
         let column = &self.columns[at];
-        let kept = if column.kept == 0 { 0 } else { column.kept.min(self.longest(at)) };
-        width(&column.heading).max(column.least).max(kept)
+        let cells = match column.size {
+            Some(cells) => cells,
+            None if column.fit == Fit::Rest => 1,
+            None => self.cells_in(at).map(|text| text_width(text)).max().unwrap_or(0),
+        };
+        if cells == 0 && column.least == 0 { 0 } else { cells.max(column.least()) }
     }
 
-    fn longest(&self, at: usize) -> usize {
-        let is_own = |row: &&Row| at + 1 < row.cells.len() || row.cells.len() == self.columns.len();
-        self.rows.iter().filter(is_own).map(|row| text_width(&row.cells[at])).max().unwrap_or(0)
+    /// Returns whether a cell of a row has to keep within its column.
+    fn is_in_column(&self, row: &Row, at: usize) -> bool {
+        at + 1 < row.cells.len() || row.cells.len() == self.columns.len()
     }
 
-    /// Returns the width of a column's longest text or of its heading; 0 if it is blank.
-    fn needed(&self, at: usize) -> usize {
-        let longest = self.longest(at);
-        if longest == 0 && self.columns[at].least == 0 { 0 } else { longest.max(self.least(at)) }
+    fn cells_in(&self, at: usize) -> impl Iterator<Item = &StyledText> {
+        self.rows.iter().filter(move |row| self.is_in_column(row, at)).map(move |row| &row.cells[at])
     }
 
     fn widths_in(&self, panes: &Panes, model: &Model) -> Vec<usize> {
-        let margins = usize::from(panes.outer.width) - panes.room();
-        self.widths(panes.room(), usize::from(model.size.assured_width()).saturating_sub(margins))
+        self.widths(panes.room(), usize::from(model.assured_width()).saturating_sub(MARGINS))
     }
 
-    /// Returns whether a column has room.
-    pub(crate) fn shows(&self, at: usize, panes: &Panes, model: &Model) -> bool {
-        self.widths_in(panes, model)[at] > 0
-    }
-
-    /// Returns the cells of a line that are left behind its first columns.
-    pub(crate) fn room_behind(&self, columns: usize, panes: &Panes, model: &Model) -> usize {
-        let widths = self.widths_in(panes, model).into_iter().take(columns).filter(|cells| *cells > 0);
-        panes.room().saturating_sub(widths.map(|cells| cells + GAP).sum())
-    }
-
-    /// Returns whether a text in a column of this kind would lose its middle.
-    pub(crate) fn cuts(&self, fit: Fit, panes: &Panes, model: &Model) -> bool {
-        let mut widths = self.widths_in(panes, model).into_iter().enumerate();
-        widths.any(|(at, cells)| self.columns[at].fit == fit && cells < self.needed(at))
+    /// Returns whether each of these sized columns would have all the cells that it wants, without the optional ones.
+    pub(crate) fn has_room_for(columns: &[Column], model: &Model) -> bool {
+        let wanted = columns.iter().filter(|column| column.fit != Fit::Optional).map(|column| match column.size {
+            Some(0) | None => 0,
+            Some(cells) => cells.max(column.least()),
+        });
+        total(&wanted.collect::<Vec<_>>()) + MARGINS <= usize::from(model.assured_width())
     }
 
     /// Returns the index of the column whose heading is at a cell of the screen.
@@ -215,58 +208,77 @@ impl Table {
         at_line(widths, usize::from(column - panes.table.x))
     }
 
-    pub(crate) fn view(&self, frame: &mut Frame<'_>, panes: &Panes, model: &Model) {
-        let theme = model.theme();
-        let widths = self.widths_in(panes, model);
-        let shown: Vec<usize> = (0..widths.len()).filter(|at| widths[*at] > 0).collect();
-        // A text that begins behind the last column needs one more.
-        let has_tail = self
-            .rows
-            .iter()
-            .any(|row| row.cells.len() < self.columns.len() && shown.last() < Some(&(row.cells.len() - 1)));
-        let but_last = &shown[..shown.len().saturating_sub(usize::from(!has_tail))];
-        let columns = but_last.len() + 1;
-        let cell = |text: &StyledText, at: usize| {
-            let column = &self.columns[at];
-            let text = if matches!(column.fit, Fit::Name | Fit::Tag) {
-                without_middle(text, widths[at])
-            } else {
-                text.clone()
-            };
-            let indent = if column.is_right { widths[at].saturating_sub(text_width(&text)) } else { 0 };
-            Cell::new(LineBuilder::new(theme, widths[at]).gap(indent).put_all(&text).line())
-        };
-        let rest_of_line = |text: &StyledText, before: &[usize]| {
-            let used: usize = before.iter().map(|at| widths[*at] + GAP).sum();
-            let line = LineBuilder::new(theme, panes.room().saturating_sub(used)).put_all(text).line();
-            Cell::new(line).column_span(to_cells((columns - before.len()).max(1)))
-        };
-
-        let mut lines = Vec::new();
-        let mut first_lines = Vec::new();
-        for row in &self.rows {
-            first_lines.push(lines.len().checked_sub(self.cut_lines));
-            let whole = row.cells.len() - usize::from(row.cells.len() != self.columns.len());
-            let own = &shown[..shown.partition_point(|at| *at < whole)];
-            let mut cells: Vec<Cell<'_>> = own.iter().map(|at| cell(&row.cells[*at], *at)).collect();
-            cells.extend(row.cells.get(whole).map(|text| rest_of_line(text, own)));
-            lines.push(WidgetRow::new(cells));
-            lines.extend(row.below.iter().map(|text| WidgetRow::new([rest_of_line(text, &[])])));
+    /// Returns the names or tags of a column in so many cells, if one has to be shortened. Each is the longest part of its cell.
+    fn shortened(&self, at: usize, cells: usize) -> Option<std::vec::IntoIter<StyledText>> {
+        let is_cut = self.cells_in(at).any(|text| text_width(text) > cells);
+        if !is_cut || !matches!(self.columns[at].fit, Fit::Name | Fit::Tag) {
+            return None;
         }
+        let longest = |text: &StyledText| {
+            (0..text.len()).max_by_key(|part| width(&text[*part].1)).filter(|_| text_width(text) > 0)
+        };
+        let names = self.cells_in(at).filter_map(|text| {
+            let name = text[longest(text)?].1.as_str();
+            Some((name, cells.saturating_sub(text_width(text) - width(name))))
+        });
+        let mut names = fitted(&names.collect::<Vec<_>>()).into_iter();
+        let mut texts: Vec<StyledText> = self.cells_in(at).cloned().collect();
+        for text in &mut texts {
+            if let Some(part) = longest(text) {
+                text[part].1 = names.next().unwrap_or_default();
+            }
+        }
+        Some(texts.into_iter())
+    }
 
-        let headings = shown.iter().map(|at| cell(&styled(StyleRole::TableHeader, &self.columns[*at].heading), *at));
-        let constraints = but_last.iter().map(|at| Constraint::Length(to_cells(widths[*at])));
-        let widget = TableWidget::new(lines.into_iter().skip(self.cut_lines), constraints.chain([Constraint::Fill(1)]))
-            .header(WidgetRow::new(headings))
-            .column_spacing(to_cells(GAP));
-        frame.render_widget(widget, panes.table.inner(Margin::new(1, 0)));
+    pub(crate) fn view(&self, frame: &mut Frame<'_>, panes: &Panes, model: &Model) {
+        let (theme, widths) = (model.theme(), self.widths_in(panes, model));
+        let last = widths.iter().rposition(|cells| *cells > 0);
+        let inner = panes.table.inner(Margin::new(1, 0));
+        // From the beginning of each column to the end of the line.
+        let onward: Vec<Rect> = (0..=widths.len())
+            .map(|at| {
+                let mut area = inner;
+                let _ = area.take_left(to_cells(
+                    widths[..at].iter().filter(|cells| **cells > 0).map(|cells| cells + GAP).sum(),
+                ));
+                area
+            })
+            .collect();
+        let draw_cell = |frame: &mut Frame<'_>, line: usize, at: usize, text: &StyledText| {
+            let mut area = if Some(at) == last { onward[at] } else { { onward[at] }.take_left(to_cells(widths[at])) };
+            if self.columns[at].is_right {
+                let _ = area.take_left(to_cells(widths[at].saturating_sub(text_width(text))));
+            }
+            draw_parts(frame, area, line, theme, text);
+        };
 
-        for (at, (row, line)) in self.rows.iter().zip(first_lines).enumerate() {
-            let Some(line) = line else { continue };
-            if let Some((role, sign)) = row.mark {
+        let mut shortened: Vec<_> = widths.iter().enumerate().map(|(at, cells)| self.shortened(at, *cells)).collect();
+        for (at, column) in self.columns.iter().enumerate() {
+            draw_cell(frame, 0, at, &styled(StyleRole::TableHeader, &column.heading));
+        }
+        // The line below the headings, if it is not above the screen.
+        let mut lines = (0_usize..).map(|line| line.checked_sub(self.cut_lines));
+        for (nth, row) in self.rows.iter().enumerate() {
+            let first = lines.next().flatten();
+            for (at, text) in row.cells.iter().enumerate() {
+                let is_in_column = self.is_in_column(row, at);
+                let short = shortened.get_mut(at).filter(|_| is_in_column).and_then(|texts| texts.as_mut()?.next());
+                match first {
+                    Some(line) if is_in_column => draw_cell(frame, line + 1, at, short.as_ref().unwrap_or(text)),
+                    Some(line) => draw_parts(frame, onward[at], line + 1, theme, text),
+                    None => {}
+                }
+            }
+            for (text, line) in row.below.iter().zip(lines.by_ref()) {
+                if let Some(line) = line {
+                    draw_parts(frame, inner, line + 1, theme, text);
+                }
+            }
+            if let Some((line, (role, sign))) = first.zip(row.mark) {
                 draw(frame, panes.rows(), line, &plain_line(theme, 1, 0, role, sign));
             }
-            if self.selected == Some(at) {
+            if let Some(line) = first.filter(|_| self.selected == Some(nth)) {
                 select(frame, panes.rows(), line, model, true);
             }
         }
@@ -286,12 +298,12 @@ mod tests {
     #[test]
     fn columns_give_way_in_their_order() {
         for (cells, expected) in [
-            ([10, 5, 10, 10, 10], [10, 5, 10, 10, 33]),
-            ([10, 5, 10, 0, 10], [10, 5, 10, 0, 45]),
-            ([20, 5, 26, 10, 40], [20, 5, 26, 0, 19]),
+            ([10, 5, 10, 10, 10], [10, 5, 10, 10, 4]),
+            ([10, 5, 10, 0, 90], [10, 5, 10, 0, 4]),
+            ([30, 5, 26, 10, 40], [30, 5, 26, 0, 4]),
             ([40, 5, 26, 10, 40], [40, 5, 26, 0, 0]),
-            ([50, 5, 26, 10, 40], [41, 5, 26, 0, 0]),
-            ([50, 5, 70, 10, 40], [13, 5, 54, 0, 0]),
+            ([50, 5, 26, 10, 40], [50, 5, 17, 0, 0]),
+            ([60, 5, 70, 10, 40], [51, 5, 16, 0, 0]),
         ] {
             assert_eq!(table(cells).widths(76, 76), expected, "{cells:?}");
         }
@@ -299,13 +311,13 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn every_column_has_its_gap_and_a_wider_table_has_every_column_of_a_narrower_one(
+        fn every_column_has_its_gap_and_a_wider_table_has_every_column_and_no_less_of_a_name(
             cells in [1..80_usize, 1..12, 0..80, 0..40, 0..90],
             room in 56..200_usize,
+            spare in 0..40_usize,
         ) {
-            let [narrow, wide] = [room, room + 1].map(|room| table(cells).widths(room, room));
-            let used: usize = narrow.iter().filter(|cells| **cells > 0).map(|cells| cells + GAP).sum();
-            assert!(used <= room + GAP, "{narrow:?}");
+            let (narrow, wide) = (table(cells).widths(room + spare, room), table(cells).widths(room + 1, room + 1));
+            assert!(total(&narrow) <= room + spare && narrow[0] <= wide[0], "{narrow:?}, {wide:?}");
             assert!(narrow.iter().zip(&wide).all(|(narrow, wide)| *narrow == 0 || *wide > 0), "{narrow:?}, {wide:?}");
         }
     }

@@ -15,15 +15,15 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, Fit, Row};
 
-/// Makes the columns of a table of tasks, after a first one.
-pub(crate) fn columns(first: Column) -> Vec<Column> {
+/// Makes the columns of a table of tasks, with so many cells for their nodes.
+pub(crate) fn columns(first: Column, node: usize, image: Column) -> Vec<Column> {
     vec![
         first,
-        Column::new("STATE", Fit::Whole),
-        Column::new("NODE", Fit::Name),
-        Column::new("IMAGE", Fit::Name),
-        Column::new("SINCE", Fit::Whole).right(),
-        Column::new("ERROR", Fit::Rest).keeping(20),
+        Column::new("STATE", Fit::Whole).sized("x preparing".len()),
+        Column::new("NODE", Fit::Name).sized(node),
+        image,
+        Column::new("SINCE", Fit::Whole).right().at_least(1),
+        Column::new("ERROR", Fit::Rest).at_least(20),
     ]
 }
 

@@ -15,12 +15,14 @@ use crate::widgets::symbols;
 use crate::widgets::table::{Column, Fit, Row};
 use crate::wrap::left;
 
-pub(crate) fn columns() -> [Column; 5] {
+/// Makes the columns for entries back to the oldest, with so many cells for their groups.
+pub(crate) fn columns(model: &Model, oldest: Option<&HistoryEntry<'_>>, group: usize) -> [Column; 5] {
+    let time = oldest.and_then(HistoryEntry::at).map_or(1, |at| when(model, at).len());
     [
-        Column::new("WHEN", Fit::Whole),
-        Column::new("OUTCOME", Fit::Whole),
-        Column::new("GROUP", Fit::Name),
-        Column::new("BY", Fit::Optional),
+        Column::new("WHEN", Fit::Whole).at_least(time),
+        Column::new("OUTCOME", Fit::Whole).at_least("x rolled-back".len()),
+        Column::new("GROUP", Fit::Name).at_least(group),
+        Column::new("BY", Fit::Optional).at_least("another tool".len()),
         Column::new("WHAT", Fit::Rest).at_least(32),
     ]
 }

@@ -24,32 +24,33 @@ pub(crate) fn role(gauge: &Gauge) -> StyleRole {
     if gauge.is_at_limit { StyleRole::Failing } else { StyleRole::Text }
 }
 
-/// Returns the usage of its busiest tasks, and says what that leaves out; nothing while nothing is being measured.
-pub(crate) fn lines(model: &Model, world: &World, service: &Service) -> Vec<LabelledText> {
-    if world.usage_time().is_none() || world.state(&service.id).is_trouble() {
-        return Vec::new();
+fn is_measuring(world: &World, service: &Service) -> bool {
+    world.usage_time().is_some() && !world.state(&service.id).is_trouble()
+}
+
+/// Returns the usage of its busiest tasks, if any was measured.
+pub(crate) fn measured(model: &Model, world: &World, service: &Service) -> Option<LabelledText> {
+    if !is_measuring(world, service) {
+        return None;
     }
     let (series, times): (Vec<&[TaskUsage]>, Vec<_>) =
         world.running_tasks(&service.id).filter_map(|task| world.usage_series(task)).unzip();
     let cpu = busiest(&series, service.cpu_limit, |usage| usage.nano_cpus, TaskUsage::cpu);
     let memory = busiest(&series, service.memory_limit, |usage| usage.memory_bytes, TaskUsage::memory);
-    let mut text = Vec::new();
-    if let Some((cpu, memory)) = cpu.zip(memory) {
-        text = vec![(StyleRole::Dim, "CPU ".to_owned()), cpu, (StyleRole::Dim, "   memory ".to_owned()), memory];
-    }
+    let (cpu, memory) = cpu.zip(memory)?;
+    let mut text = vec![(StyleRole::Dim, "CPU ".to_owned()), cpu, (StyleRole::Dim, "   memory ".to_owned()), memory];
     let old = times.into_iter().min().filter(|at| model.now.since(*at) >= OLD);
     text.extend(old.map(|at| (StyleRole::Dim, format!(" · {}", ago_in_words(model, at)))));
+    Some(LabelledText { label: "usage", text })
+}
 
-    let mut lines = Vec::from_iter((!text.is_empty()).then_some(LabelledText { label: "usage", text }));
-    if let Some(task) = world.running_tasks(&service.id).find(|task| world.task_usage(task).is_none()) {
-        let why = clean(&world.why_unmeasured(task, model.config.settings.node_host.is_some()));
-        lines.push(if lines.is_empty() {
-            LabelledText::new("usage", StyleRole::Dim, format!("not measured: {why}"))
-        } else {
-            LabelledText::new("", StyleRole::Dim, format!("some tasks are not measured: {why}"))
-        });
-    }
-    lines
+/// Says why some of its tasks are not measured.
+pub(crate) fn unmeasured(model: &Model, world: &World, service: &Service) -> Option<LabelledText> {
+    let tasks = || world.running_tasks(&service.id);
+    let task = tasks().find(|task| world.task_usage(task).is_none()).filter(|_| is_measuring(world, service))?;
+    let why = clean(&world.why_unmeasured(task, model.config.settings.node_host.is_some()));
+    let lead = if tasks().any(|task| world.task_usage(task).is_some()) { "some tasks are not" } else { "not" };
+    Some(LabelledText::new("usage", StyleRole::Dim, format!("{lead} measured: {why}")))
 }
 
 fn busiest(

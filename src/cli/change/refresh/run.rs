@@ -121,7 +121,7 @@ impl<'a> Run<'a> {
             }
             Freshness::Stale(why) => self.queue.refuse(at, why.clone()),
             Freshness::Incomplete | Freshness::Checking => {
-                self.queue.refuse(at, "its plan could not be checked".to_owned())
+                self.queue.refuse(at, "its plan could not be checked".to_owned());
             }
         }
         Ok(())

@@ -15,6 +15,7 @@ use pinnace_core::swarm::Naming;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{counted, join_names};
+use pinnace_core::timeline::activity::LogCheck;
 
 use super::{Asked, RefreshPlan};
 use crate::cli::change::plan_text::{self, add_note};
@@ -161,7 +162,7 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: Option<&Cha
     let Some(result) = result else { return document };
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(|found| Diagnosis { next: None, ..found.clone() }.lines()).unwrap_or_default();
-    lines.extend(result.progress.log_checks.values().flat_map(|check| check.bad_news()).map(|news| ("log", news)));
+    lines.extend(result.progress.log_checks.values().flat_map(LogCheck::bad_news).map(|news| ("log", news)));
     if result.outcome.verdict == Verdict::Failed {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
             (

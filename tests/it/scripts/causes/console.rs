@@ -70,7 +70,11 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
             .skip(1)
             .filter_map(|(line, y)| Some((line[..line.find("up-again")?].chars().count(), y)));
         let (x, y) = places.next().unwrap();
-        assert_eq!(desk.buffer()[(u16::try_from(x).unwrap(), y)].fg, ratatui::style::Color::Yellow);
+        assert_eq!(
+            desk.buffer()[(u16::try_from(x).unwrap(), y)].fg,
+            ratatui::style::Color::Indexed(221),
+            "amber on the selection"
+        );
     }
 }
 

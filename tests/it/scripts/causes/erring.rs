@@ -218,7 +218,7 @@ async fn a_console_reads_every_log_and_calls_none_healthy_before() {
         let incident = Incident::of(&world);
         let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
         desk.wait("the first round", 5, |text| text.contains(title)).await;
-        assert_eq!(desk.text().contains(" unread "), services > 60, "{}", desk.text());
+        assert_eq!(desk.text().contains("stack     up  "), services > 60, "{}", desk.text());
         desk.wait("the others", 150, |text| text.contains("services healthy")).await;
     }
 }

@@ -179,8 +179,8 @@ async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
 async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
     let unconfirmed = "did not confirm the change";
     let outages = [
-        (Outage::RestartBefore, "the connection to memory broke"),
-        (Outage::RestartAfter, "the connection to memory broke"),
+        (Outage::RestartBefore, "the connection to demo broke"),
+        (Outage::RestartAfter, "the connection to demo broke"),
         (Outage::Refused, unconfirmed),
         (Outage::Late, unconfirmed),
         (Outage::QuorumLost, "this manager has no leader"),

@@ -327,5 +327,5 @@ async fn a_cluster_with_an_outdated_swarm_id_keeps_its_guard_under_another_addre
 /// Returns whether the list of clusters has one with this sign.
 pub(crate) fn is_listed(text: &str, cluster: &str, sign: &str) -> bool {
     let mut lists = text.lines().filter_map(|line| line.split('│').nth(1));
-    lists.any(|line| line.starts_with(&format!(" {cluster} ")) && line.contains(sign))
+    lists.any(|line| line.contains(&format!(" {cluster} ")) && line.contains(sign))
 }

@@ -165,7 +165,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
             text.trim()
                 .trim_start_matches(label)
                 .trim()
-                .replace("memory", "unix:///var/run/docker.sock")
+                .replace("demo", "unix:///var/run/docker.sock")
                 .replace('|', "\\|")
         };
         let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "error:"), cell(hint, "hint:"));

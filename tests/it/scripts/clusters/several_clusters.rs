@@ -231,7 +231,7 @@ async fn the_next_manager_is_used_when_one_hangs_is_gone_or_belongs_to_another_s
     gone.store(true, Ordering::SeqCst);
     tokio::time::sleep(Duration::from_secs(120)).await;
     let why = context.cluster.world().await.map(drop).unwrap_err().to_string();
-    assert!(why.contains("refused; memory belongs to a different swarm"), "{why}");
+    assert!(why.contains("refused; demo belongs to a different swarm"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]

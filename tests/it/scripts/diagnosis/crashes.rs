@@ -50,12 +50,11 @@ async fn a_crowded_list_keeps_the_exit_code() {
     let swarm = Swarm::of(&world);
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
     let rows = |text: &str| -> Vec<String> {
-        text.lines()
-            .filter(|line| line.contains("crowd-") && line.contains(" crash-loop  "))
-            .map(str::to_owned)
-            .collect()
+        let lines: Vec<&str> = text.lines().collect();
+        let is_row = |pair: &&[&str]| pair[0].contains("✖ crowd-") && pair[0].contains(" crash-loop  ");
+        lines.windows(2).filter(is_row).map(|pair| pair[1].to_owned()).collect()
     };
-    desk.wait("crashes in the rows themselves", 60, |text| rows(text).len() >= 10).await;
+    desk.wait("a page of crashes", 60, |text| rows(text).len() == 6).await;
     let text = desk.text();
     assert!(
         rows(&text).iter().all(|row| (row.contains("exit 1") || row.contains("code 1")) && !row.contains('…')),

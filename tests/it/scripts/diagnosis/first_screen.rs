@@ -128,7 +128,7 @@ async fn the_selection_keeps_its_colours_and_names_align() {
     let ((bar, y), cells) = (place(&desk, "▌"), desk.buffer());
     let row: Vec<_> = (bar..bar + 60).map(|x| &cells[(x, y)]).collect();
     assert!(row.iter().all(|cell| cell.bg == Color::Indexed(237) && !cell.modifier.contains(Modifier::REVERSED)));
-    assert!(row.iter().any(|cell| cell.fg == Color::Red) && row.iter().all(|cell| cell.fg != Color::Reset));
+    assert!(row.iter().any(|cell| cell.fg == Color::Indexed(210)) && row.iter().all(|cell| cell.fg != Color::Reset));
     assert_eq!(place(&desk, "● cart").0, place(&desk, "● cron-box").0);
 }
 

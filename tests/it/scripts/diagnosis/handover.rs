@@ -98,12 +98,10 @@ async fn the_report_has_what_the_next_one_must_know() {
     let mut desk = Desk::open(&operator, (120, 60));
     desk.wait("the journal", 30, |text| text.contains("held")).await;
     desk.press("H");
-    desk.wait("the report, kept in a file", 10, |text| text.contains("also in ")).await;
+    desk.wait("the report, kept in a file", 10, |text| text.contains("copied, also to ")).await;
     let shown = desk.text();
     assert!(
-        ["## Still open", "sent to the terminal's clipboard: the report", "y copy the report"]
-            .iter()
-            .all(|text| shown.contains(text)),
+        ["## Still open", "copied.txt: the report", "y copy the report"].iter().all(|text| shown.contains(text)),
         "{shown}"
     );
 }

@@ -125,7 +125,7 @@ async fn what_an_update_replaced_before_a_drain_did_not_move() {
 #[tokio::test(start_paused = true)]
 async fn a_node_that_came_back_does_not_count_the_tasks_that_left_it() {
     let swarm = Swarm::of(&format!("{WORLD}\n[[service]]\nname = 'it'\nimage = '{HUB}/app:1'\nreplicas = 30\n"));
-    let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
+    let mut desk = Desk::open(&swarm.at("node-1"), (100, 40));
     desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
     desk.press("tab");
     let count = |text: &str| {

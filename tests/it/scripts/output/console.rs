@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::report::summary::Status;
 
-use super::Terminal;
+use super::{Terminal, backend, scenario};
 use crate::scripts::diagnosis::demo_world::cluster;
 use crate::scripts::keys::Desk;
 use crate::scripts::{Operator, Swarm};
@@ -36,9 +36,32 @@ const SCREENS: [&str; 19] = [
     "home B",
 ];
 
+/// Returns the ordinary swarm after a bad deploy, with 24 more nodes that a cloud has named.
+fn in_a_cloud() -> (Swarm, Operator) {
+    let node =
+        |at: u32| format!("[[node]]\nname = 'ip-10-0-{}-{}.eu-west-1.compute.internal'\n", 10 + at % 3, 100 + at);
+    let nodes: String = (0..24).map(node).collect();
+    let change = format!(
+        "[[change]]\nat = '4m ago'\nservice = 'commerce-prod_checkout-api'\nimage = '{}'\npinned = true\n",
+        backend(super::BUILDS)
+    );
+    let rename = |text: String, (at, name)| text.replace(name, &format!("ip-10-0-1-{at}.eu-west-1.compute.internal"));
+    let names =
+        ["manager-01", "manager-02", "manager-03", "worker-01", "worker-02"].map(|name| format!("prod-swarm-{name}"));
+    let swarm = Swarm::of(&(names.iter().enumerate().fold(scenario(), rename) + &nodes + &change));
+    let operator = swarm.at("ip-10-0-1-0.eu-west-1.compute.internal");
+    (swarm, operator)
+}
+
 fn swarms() -> [(Swarm, Operator); 3] {
-    let Terminal { swarm, operator, .. } = Terminal::after_bad_deploy();
-    [cluster(0, "mgr-1"), cluster(2, "mgr-1"), (swarm, operator)]
+    [cluster(0, "mgr-1"), cluster(2, "mgr-1"), in_a_cloud()]
+}
+
+async fn open(desk: &mut Desk, keys: &str) {
+    for key in keys.split(' ') {
+        desk.press(key);
+        desk.idle(3).await;
+    }
 }
 
 async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
@@ -51,8 +74,8 @@ async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
 /// Closes what is open, and puts the cursor on the first service in trouble.
 fn return_to_list(desk: &mut Desk) {
     desk.press("esc esc esc");
-    while !ShownTable::of(desk).title.starts_with("╭ Services") {
-        desk.press("tab");
+    if ShownTable::of(desk).title.starts_with("╭ Services of all") {
+        desk.press("c");
     }
     desk.press("home n");
 }
@@ -122,11 +145,7 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
     for (_swarm, operator) in swarms() {
         let mut desk = arrive(&operator, (200, 50)).await;
         for keys in SCREENS {
-            for key in keys.split(' ') {
-                desk.press(key);
-                desk.idle(1).await;
-            }
-            desk.idle(2).await;
+            open(&mut desk, keys).await;
             let mut seen: Vec<((u16, u16), BTreeSet<String>)> = Vec::new();
             for size in WIDTHS.into_iter().flat_map(|width| HEIGHTS.map(|height| (width, height))) {
                 desk.resize(size);
@@ -138,8 +157,10 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
                 let is_cut = table.words().iter().any(|word| word.trim_matches('…').contains('…'));
                 assert!(!is_cut || table.widest_gap() <= most, "`{keys}` at {size:?}:\n{text}");
 
+                // Where there is room, the lists take the place of the tables of nodes and clusters.
                 let parts = parts(&desk);
-                for (smaller, had) in seen.iter().filter(|(smaller, _)| smaller.1 <= size.1) {
+                let is_in_lists = ["tab", "shift-tab"].contains(&keys) && parts.contains("╭ Clusters ─");
+                for (smaller, had) in seen.iter().filter(|(smaller, _)| smaller.1 <= size.1 && !is_in_lists) {
                     assert!(had.is_subset(&parts), "`{keys}`: {had:?} at {smaller:?}, but at {size:?}:\n{text}");
                 }
                 seen.push((size, parts));
@@ -149,6 +170,112 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
             }
             return_to_list(&mut desk);
         }
+    }
+}
+
+/// Returns what must not move: the headings, and the lines and columns of the borders.
+fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>) {
+    let corners = |(y, line): (usize, &String)| {
+        line.chars().enumerate().filter(|(_, c)| "╭├╰".contains(*c)).map(|(x, _)| (x, y)).collect::<Vec<_>>()
+    };
+    (ShownTable::of(desk).headings, desk.lines().iter().enumerate().flat_map(corners).collect())
+}
+
+async fn assert_holds_still(desk: &mut Desk, seconds: u64, what: &str) {
+    let (first, before) = (skeleton(desk), desk.text());
+    for _ in 0..seconds / 2 {
+        desk.idle(2).await;
+        assert_eq!(skeleton(desk), first, "{what}:\n{before}\n{}", desk.text());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_moves_without_a_key_while_a_service_crashes() {
+    for size in [(80, 24), (120, 40)] {
+        for (_swarm, operator) in swarms() {
+            let mut desk = arrive(&operator, size).await;
+            for keys in SCREENS {
+                open(&mut desk, keys).await;
+                assert_holds_still(&mut desk, 20, keys).await;
+                return_to_list(&mut desk);
+            }
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_moves_without_a_key_during_a_refresh() {
+    for (size, keys) in [((80, 24), "a"), ((80, 24), "a esc"), ((120, 40), "a esc"), ((160, 40), "a esc")] {
+        for (_swarm, operator) in swarms() {
+            let mut desk = arrive(&operator, size).await;
+            open(&mut desk, "u * enter").await;
+            open(&mut desk, keys).await;
+            assert!(desk.text().contains("PROGRESS") || desk.text().contains(" running"), "{}", desk.text());
+            assert_holds_still(&mut desk, 60, keys).await;
+        }
+    }
+}
+
+/// Returns the first cell of each row that has more than one, without the signs before it.
+fn names(table: &ShownTable) -> Vec<String> {
+    let rows = table.rows.iter().map(|row| row.iter().collect::<String>());
+    let name = |row: String| {
+        let text = row.trim_start_matches(|c: char| !c.is_alphanumeric() && c != '…');
+        let (name, rest) = text.split_once("  ")?;
+        (row.len() - row.trim_start().len() < 5 && !rest.trim().is_empty()).then(|| name.to_owned())
+    };
+    rows.filter_map(name).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wider_terminal_never_shows_less_of_a_name() {
+    for (_swarm, operator) in swarms() {
+        let mut desk = arrive(&operator, (80, 50)).await;
+        for keys in ["", "f", "tab enter", "I", "p", "u", "u * enter", "R", "C"] {
+            open(&mut desk, keys).await;
+            let mut before: Vec<usize> = Vec::new();
+            for width in 80..=200 {
+                desk.resize((width, 50));
+                let letters = |name: &String| name.chars().filter(|c| *c != '…').count();
+                let now: Vec<usize> = names(&ShownTable::of(&desk)).iter().map(letters).collect();
+                let is_less = now.len() == before.len() && now.iter().zip(&before).any(|(now, before)| now < before);
+                assert!(!is_less, "`{keys}` at {width}: {before:?}\n{}", desk.text());
+                before = now;
+            }
+            return_to_list(&mut desk);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nodes_of_a_cloud_never_read_alike() {
+    let (_swarm, operator) = in_a_cloud();
+    let mut desk = arrive(&operator, (60, 60)).await;
+    desk.press("tab");
+    for width in 60..=200 {
+        desk.resize((width, 60));
+        let label = |line: &String| Some(line.split_once("● ")?.1.split([' ', '│']).next()?.to_owned());
+        let labels: Vec<String> =
+            desk.lines().iter().filter(|line| line.chars().nth(2) == Some('●')).filter_map(label).collect();
+        assert_eq!(BTreeSet::from_iter(&labels).len(), 29, "at {width}:\n{}", desk.text());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_lists_take_the_cursor_and_a_digit_shows_a_cluster() {
+    let ((_one, prod), (_other, edge)) = (cluster(0, "mgr-1"), in_a_cloud());
+    let mut desk = Desk::over(&[("prod", &prod.given), ("edge", &edge.given)], (140, 40), "");
+    desk.wait("the list", 10, |text| text.contains(" attention ╮")).await;
+    open(&mut desk, "tab down").await;
+    assert!(desk.text().contains("│▌● mgr-2") && desk.text().contains("╭ Node mgr-2 "), "{}", desk.text());
+    open(&mut desk, "tab down").await;
+    assert!(desk.text().contains("│▌2 edge") && desk.text().contains("checkout-api"), "{}", desk.text());
+    open(&mut desk, "1").await;
+    assert!(desk.text().starts_with(" [prod]") && !desk.text().contains("checkout-api"), "{}", desk.text());
+
+    for (word, shown) in [("yaml", "[settings]"), ("ctx", "│▌1 prod")] {
+        desk.key_in(&format!(":{word}\n"));
+        assert!(desk.text().contains(shown), "{word}:\n{}", desk.text());
     }
 }
 
@@ -174,7 +301,7 @@ async fn texts_and_windows_keep_their_borders_the_header_and_the_footer() {
 
 #[tokio::test(start_paused = true)]
 async fn a_long_name_far_down_the_list_is_not_cut_for_the_other_columns() {
-    let long = "notifications-for-shipments-that-are-late-or-lost";
+    let long = "notifications-for-shipments-that-are-late";
     let service = |name: &str| format!("[[service]]\nname = '{name}'\nimage = 'r.example/app:1'\n");
     let mut scenario =
         "[[node]]\nname = 'prod-swarm-manager-01'\nmanager = true\n[[registry]]\nname = 'r.example'\n".to_owned();

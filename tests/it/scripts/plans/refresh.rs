@@ -24,7 +24,8 @@ impl Fleet {
     }
 
     fn image(mut self, name: &str, age: &str, more: &str) -> Self {
-        writeln!(self.text, "[[image]]\nref = '{HUB}/{name}'\ncreated = '{age} ago'\nsalt = '{name}'\n{more}").unwrap();
+        writeln!(self.text, "[[image]]\nref = '{HUB}/{name}'\ncreated = '{age} ago'\nsalt = '{name}{age}'\n{more}")
+            .unwrap();
         self
     }
 
@@ -120,13 +121,16 @@ async fn a_build_that_went_back_is_not_taken_by_a_service_on_another_version() {
 
 #[tokio::test(start_paused = true)]
 async fn a_repaired_tag_is_offered_again_whatever_its_build_time() {
-    let repaired = format!("[[image]]\nref = '{HUB}/app:1.0.1'\ncreated = '9d ago'\nsalt = 'repaired'\nat = '20m'\n");
-    let fleet = Fleet::new().app("app", CRASHES).with(&repaired).service("s_a", "app", "");
+    let change =
+        |at, tag| format!("[[change]]\nat = '{at} ago'\nservice = 's_a'\nimage = '{HUB}/app:{tag}'\npinned = true\n");
+    let fleet = Fleet::new().app("app", CRASHES).service("s_a", "app", "");
+    let fleet = fleet.with(&change("6m", "1.0.1")).with(&change("5m", "1.0.0"));
+    let unrepaired = Swarm::of(&fleet.text);
+    says(&unrepaired.at("node-1").run(&["outdated"]).await, "0 of 1 service can be updated; 1 stays as it is");
+
+    let fleet = fleet.image("app:1.0.1", "9d", "at = '2m ago'");
     let swarm = Swarm::of(&fleet.text);
     let operator = swarm.at("node-1");
-    operator.run(&["refresh"]).await.exit(1);
-    says(&operator.run(&["outdated"]).await, "0 of 1 service can be updated; 1 stays as it is");
-    pass(1500).await;
     says(&operator.run(&["outdated"]).await, "1 of 1 service can be updated");
     operator.run(&["refresh"]).await.exit(0);
     assert_eq!(fleet.patches(&swarm).await, "1");

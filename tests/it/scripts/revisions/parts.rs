@@ -22,7 +22,7 @@ const BAD: [(&str, Edit); 8] = [
     ("placement constraints", |_, spec| {
         spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"]);
     }),
-    ("with the earlier placement constraints", |swarm, spec| {
+    ("restoring placement constraints", |swarm, spec| {
         container(spec)["Image"] = json!(swarm.image("app:1.1.0").1);
         spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"]);
     }),

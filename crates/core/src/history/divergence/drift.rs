@@ -65,6 +65,13 @@ impl DriftAuthor {
 }
 
 impl Drift {
+    /// Says by whom, and since when that is seen.
+    pub(crate) fn brief(&self) -> String {
+        let likely = if self.by == DriftAuthor::StackDeploy { "likely " } else { "" };
+        let since = self.since.map(|at| format!(", seen since {} {} UTC", at.date(0), &at.clock(0)[..5]));
+        format!("{likely}{}{}", self.by.describe(), since.unwrap_or_default())
+    }
+
     /// Describes the drift in one sentence: the author and both times. It holds no
     /// ages, so that the text stays the same.
     pub fn describe(&self) -> String {

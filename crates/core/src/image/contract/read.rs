@@ -5,6 +5,7 @@ use toml::de::{DeTable, DeValue};
 use super::{CommandRule, Contract, Glob, MetadataRule, UserRule};
 use crate::reference::Platform;
 use crate::text::source_text::SourceText;
+use crate::text::source_text::syntax_message;
 use crate::text::toml_entry::{TomlEntry, read_each};
 use crate::text::{clean, size};
 
@@ -35,7 +36,7 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let at = error.span().map_or(text.len(), |span| span.start);
-        mistakes.push(mistake_at(&source, at, error.message().trim(), ""));
+        mistakes.push(mistake_at(&source, at, &syntax_message(text, &error), ""));
     }
     for entry in TomlEntry::all(&source, table.get_ref()) {
         if let Err(mistake) = set(&mut contract, &entry, &mut mistakes) {

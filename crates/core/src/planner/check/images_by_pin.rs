@@ -93,7 +93,11 @@ impl PinnedImage<'_> {
         });
         match (&self.effective.origin, &self.effective.problem) {
             (ImageOrigin::Manifest(_), Some(problem)) => {
-                let hint = "set a version that it has (`postgres_version`, `spock_version`), or name an image";
+                let hint = if facts.versions().known().is_some() {
+                    "set a version that it has (`postgres_version`, `spock_version`), or name an image"
+                } else {
+                    "correct the manifest or its address, or name an image"
+                };
                 let hint = age.map_or_else(|| hint.to_owned(), |age| format!("{age}; or {hint}"));
                 let finding = Finding::new(Severity::Error, Code::VersionUnknown, subject, problem);
                 found.push(finding.hint(hint).on(names()));

@@ -52,7 +52,13 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 }
 
 fn wait_or_end(ticket: &ChangeTicket) -> Hint {
-    "wait for it to finish, or end it first with " + Command::Resume(ticket.name(), Vec::new())
+    // A question, such as that of a hold, never ends by itself.
+    let lead = if ticket.labels.question().is_some() {
+        "end it first with "
+    } else {
+        "wait for it to finish, or end it first with "
+    };
+    lead + Command::Resume(ticket.name(), Vec::new())
 }
 
 /// Names the image that the rollback of a canary returns to.

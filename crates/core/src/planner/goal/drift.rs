@@ -49,7 +49,7 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
         let key = &drift.key;
         let message = if how == DriftResolution::Back {
             back_to_pin(input, draft, service, drift);
-            format!("rolls back from {has} to {due} ({key}); it was {}", drift.describe())
+            format!("the {key} was replaced {}", drift.brief())
         } else {
             format!("{key} changes from {due} to {has}; the service was {}", drift.describe())
         };

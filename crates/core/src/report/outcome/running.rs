@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::change::Progress;
-use crate::plan::{ImageStep, Plan, PlanKind, Step, StepState};
+use crate::plan::{ImageStep, Plan, PlanKind, Step, StepState, TaskForecast};
 use crate::reference::{apart, digest_of, same, short_named, without_digest};
 use crate::swarm::ServiceId;
 use crate::swarm::{HealthState, Naming, Service};
-use crate::swarm::{IMAGE, REPLICAS};
+use crate::swarm::{IMAGE, NODE_ROLE, REPLICAS};
 use crate::text::name_list::counted;
 use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
@@ -29,7 +29,10 @@ fn nodes(world: &World, plan: &Plan) -> Vec<String> {
     let mut parts = Vec::new();
     for (_, step) in plan.active() {
         let part = match step.node().and_then(|edited| world.nodes.get(&edited.node)) {
-            Some(node) => format!("{}, a {}, is {}", step.member, node.role, node.availability.label()),
+            Some(node) if step.edits().iter().any(|edit| edit.path == NODE_ROLE) => {
+                format!("{} is a {}", step.member, node.role)
+            }
+            Some(node) => format!("{} is {}", step.member, node.availability.label()),
             None => format!("{} is not in the swarm", step.member),
         };
         if !parts.contains(&part) {
@@ -40,26 +43,19 @@ fn nodes(world: &World, plan: &Plan) -> Vec<String> {
     parts
 }
 
-/// Describes the services whose tasks a change of nodes has moved or started.
+/// Describes the services whose tasks a change of nodes has moved or started, and that do not work.
 fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
     let tasks = plan.active().flat_map(|(_, step)| step.forecast());
-    let services: BTreeMap<_, _> = tasks.map(|task| (&task.service, &task.service_id)).collect();
-    let mut running = Vec::new();
-    let mut parts = Vec::new();
-    for (name, id) in services {
-        match world.health(id) {
-            Some(health) if health.state == HealthState::Ok => running.push(name),
-            Some(health) if health.state != HealthState::Finished => {
-                parts.push(format!("{name}{}", state(health, true)));
-            }
-            _ => {}
+    let services: BTreeMap<_, _> = tasks.map(|task| (&task.service, task)).collect();
+    let describe = |(name, task): (&String, &TaskForecast)| {
+        let health = world.health(&task.service_id)?;
+        match health.state {
+            HealthState::Ok | HealthState::Finished => None,
+            own if own.is_trouble() && task.was_failing => Some(format!("{name} was failing before, and still is")),
+            _ => Some(format!("{name}{}", state(health, true))),
         }
-    }
-    if !running.is_empty() {
-        let has = if running.len() == 1 { "has all its" } else { "have all their" };
-        parts.push(format!("{} {has} tasks running", join_names(&running, NAMED)));
-    }
-    parts
+    };
+    services.into_iter().filter_map(describe).collect()
 }
 
 fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> Vec<String> {

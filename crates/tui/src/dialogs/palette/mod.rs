@@ -214,11 +214,14 @@ impl Palette {
 enum MatchedBy {
     /// Its words are in any of the texts.
     Text,
-    /// Its letters are in the name, or it is the start of another name of a command.
+    /// Its letters are in the name.
     Letters,
+    /// It is the start of some name of a command.
+    CommandStart,
+    Name,
     /// It is another name of a command.
     Synonym,
-    Name,
+    Command,
 }
 
 /// Returns how well an entry matches a text in lower case; `None` if it does not.
@@ -232,10 +235,13 @@ fn rank(entry: &PaletteEntry, typed: &str, (letters, words): (&mut Fuzzy, &mut F
     let by_letters =
         if entry.target.has_sentence() || (is_cautious && !begins_alike) { None } else { letters.score(&entry.name) };
     match (by_letters, synonym) {
-        (Some(score), _) if entry.name.to_lowercase() == typed => Some((MatchedBy::Name, score)),
+        (Some(score), _) if entry.name.to_lowercase() == typed => {
+            Some((if action.is_some() { MatchedBy::Command } else { MatchedBy::Name }, score))
+        }
         (_, Some(name)) if name == typed => Some((MatchedBy::Synonym, letters.score(name)?)),
-        (Some(score), _) => Some((MatchedBy::Letters, score)),
-        (None, Some(name)) => Some((MatchedBy::Letters, letters.score(name)?)),
+        (Some(score), _) if action.is_some() && entry.name.starts_with(typed) => Some((MatchedBy::CommandStart, score)),
+        (_, Some(name)) => Some((MatchedBy::CommandStart, letters.score(name)?)),
+        (Some(score), None) => Some((MatchedBy::Letters, score)),
         (None, None) if is_cautious => None,
         // Every word may be in another of the texts: `node mgr` finds the node `mgr-1`.
         (None, None) => Some((MatchedBy::Text, words.score(&text_of(entry))?)),
@@ -250,7 +256,18 @@ fn text_of(entry: &PaletteEntry) -> String {
 /// Returns the names that a command has in other tools, in lower case. They find it like its label.
 pub(crate) const fn synonyms(action: Action) -> &'static [&'static str] {
     match action {
-        Action::Filter => &["where", "find"],
+        Action::Cluster => &["ctx", "context", "contexts"],
+        Action::Settings => &["yaml", "spec"],
+        Action::Details => &["describe"],
+        Action::Open => &["pods", "tasks"],
+        Action::Shell => &["exec", "attach"],
+        Action::SetReplicas => &["replicas"],
+        Action::Variables => &["edit", "env"],
+        Action::NodeActions => &["drain", "cordon", "uncordon"],
+        Action::Timeline => &["events"],
+        Action::Usage => &["top", "pulse"],
+        Action::ThemePicker => &["skin"],
+        Action::Filter => &["where", "find", "ns", "namespace"],
         Action::Redeploy => &["restart"],
         Action::Rollback => &["undo", "revert"],
         Action::PickImage => &["update", "image"],

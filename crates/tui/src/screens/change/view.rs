@@ -42,7 +42,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenSt
     let steps = page.steps();
     let mut pane = page.pane();
     let log = LiveLog::of(model, screen.new_task(&seen).map(|task| task.id.as_str()));
-    let panes = model.panes(steps.lines(), pane.lines.len());
+    let panes = model.halves(steps.lines());
     let free = panes.pane_lines().saturating_sub(pane.lines.len());
     log.add(&mut pane, model, free);
     let table = match seen.plan {
@@ -58,7 +58,7 @@ pub(super) fn click(model: &Model, screen: &ChangeScreenState, column: u16, row:
     let seen = shown(model, screen)?;
     let page = ChangeView::new(model, screen, &seen);
     let (steps, cursor) = (page.steps(), page.cursor());
-    let place = steps.place_at(&model.panes(steps.lines(), page.pane().lines.len()), cursor, column, row)?;
+    let place = steps.place_at(&model.halves(steps.lines()), cursor, column, row)?;
     (place.plan == cursor.plan).then_some(Click::Item { selected: cursor.step, clicked: place.step })
 }
 

@@ -56,8 +56,6 @@ pub(super) fn other_revision(row: &RollbackCandidate) -> Option<&str> {
 pub(super) struct Choices {
     /// Those that match the typed text, the best first.
     pub rows: Vec<Choice>,
-    /// The number of rows without a typed text.
-    pub unfiltered: usize,
     /// The row that the cursor is on until it is moved.
     pub start: Option<usize>,
     pub tags: TagList,
@@ -92,7 +90,6 @@ impl Choices {
             }
             ImagePurpose::Pin { .. } => {}
         }
-        choices.unfiltered = choices.listed(&revisions, "").len();
         choices.rows = choices.listed(&revisions, filter);
         choices.start = if typed.is_empty() {
             let is_repair = matches!(request.purpose, ImagePurpose::Rollback { .. })

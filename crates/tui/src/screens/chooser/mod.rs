@@ -139,15 +139,15 @@ impl ChooserState {
         ListState { at: self.at().unwrap_or(0), top: self.top }
     }
 
-    /// Returns the input line, and the table below it. The table keeps its height while it is filtered.
-    fn layout(&self, model: &Model) -> (Rect, Panes) {
-        let mut panes = model.panes(self.choices.unfiltered + 2, 0);
+    /// Returns the input line, and the table below it. The table keeps its height while tags arrive or are filtered.
+    fn layout(model: &Model) -> (Rect, Panes) {
+        let mut panes = model.panes(usize::MAX, 0);
         (panes.table.take_top(1), panes)
     }
 
     fn shown(&self, model: &Model) -> &[Choice] {
         let rows = &self.choices.rows;
-        &rows[self.top.min(rows.len())..rows.len().min(self.top + self.layout(model).1.page())]
+        &rows[self.top.min(rows.len())..rows.len().min(self.top + Self::layout(model).1.page())]
     }
 
     fn edit(&mut self, model: &Model, edit: impl FnOnce(&mut LineInput)) {
@@ -314,7 +314,7 @@ impl Screen for ChooserState {
             Action::Details => return ActionOutcome::show(view::details(model, self)),
             _ if edits_line(action) => self.edit(model, |line| line.run(action)),
             _ => {
-                let (count, page) = (self.choices.rows.len(), self.layout(model).1.page());
+                let (count, page) = (self.choices.rows.len(), Self::layout(model).1.page());
                 let Some(moved) = motion::moved(action, self.scroll().at, count, page) else {
                     return ActionOutcome::NotMine;
                 };
@@ -364,7 +364,7 @@ impl Screen for ChooserState {
         if std::mem::take(&mut self.is_outdated) {
             self.choices = Choices::of(model, &self.request, &self.doc, self.line.text().trim(), self.reach);
         }
-        self.top = scrolled(self.top, (self.scroll().at, 1), self.layout(model).1.page(), self.choices.rows.len());
+        self.top = scrolled(self.top, (self.scroll().at, 1), Self::layout(model).1.page(), self.choices.rows.len());
         let unchecked = self.shown(model).iter().filter(|choice| !self.checks.contains_key(&choice.image));
         let checks: Vec<_> = unchecked.map(|choice| (choice.image.clone(), self.check(model, &choice.image))).collect();
         self.checks.extend(checks);
@@ -403,6 +403,6 @@ impl Screen for ChooserState {
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
         self.moved_to = self.choices.rows.get(self.scroll().at).map(|choice| choice.id().to_owned());
-        Click::on_row(&self.layout(model).1, self.scroll(), self.choices.rows.len(), column, row)
+        Click::on_row(&Self::layout(model).1, self.scroll(), self.choices.rows.len(), column, row)
     }
 }

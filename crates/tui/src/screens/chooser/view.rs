@@ -35,7 +35,7 @@ use crate::model::{Model, ago_in_words};
 use crate::prompts::{ImagePurpose, TextDialog};
 use crate::screens::Screen as _;
 use crate::widgets::frame;
-use crate::widgets::image_checks::{Check, FAILED_HERE};
+use crate::widgets::image_checks::{CHECK, Check, FAILED_HERE};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::line_input::put_typed;
 use crate::widgets::pane::{Pane, Title};
@@ -43,16 +43,20 @@ use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
-    let (input, panes) = screen.layout(model);
+    let (input, panes) = ChooserState::layout(model);
     let rows = &screen.choices.rows;
     let has_differences = rows.iter().any(|choice| !difference(choice).is_empty());
     let columns = [
         Column::new("TAG", Fit::Name),
-        Column::new("BUILT", Fit::Whole).right(),
+        Column::new("BUILT", Fit::Whole).right().at_least(1),
         Column::new("COMMIT", Fit::Optional),
         Column::new("HERE", Fit::Whole),
-        if has_differences { Column::new("CHECK", Fit::Optional) } else { Column::new("CHECK", Fit::Rest).keeping(14) },
-        Column::new("DIFFERENCE", Fit::Rest),
+        if has_differences {
+            Column::new("CHECK", Fit::Optional).sized(CHECK)
+        } else {
+            Column::new("CHECK", Fit::Rest).at_least(CHECK)
+        },
+        Column::new("DIFFERENCE", Fit::Rest).sized(if has_differences { 24 } else { 0 }),
     ];
     let mut table = Table::paged(columns, &panes, screen.scroll(), rows.len(), |at| row(model, screen, &rows[at]));
     table.selected = table.selected.filter(|_| screen.at().is_some());

@@ -41,9 +41,7 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
     let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
     let known = match &one.world.link {
         ConnectionState::Lost { why, .. } => {
-            // In a flat list, each row says so itself.
-            let old = if fleet.is_flat(model) { "" } else { ", so this is old" };
-            let since = one.world.heard.map(|at| format!("for {}{old}", age(model.now.since(at))));
+            let since = one.world.heard.map(|at| format!("for {}, so this is old", age(model.now.since(at))));
             let text = format!("no answer {}", since.unwrap_or_else(|| "yet".to_owned()));
             return vec![(StyleRole::Failing, text), (StyleRole::Text, clean(why))];
         }

@@ -64,7 +64,7 @@ impl ClusterList {
 /// The room that the lists share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ListRoom {
-    /// The lines for a cluster; in a flat list, for a service in trouble.
+    /// The lines for a cluster.
     page: usize,
     /// True if all services of all clusters fit on the page.
     fits_all: bool,
@@ -82,8 +82,7 @@ impl ListRoom {
         }
         let all = || model.clusters.iter().map(|(_, one)| one);
         if fleet.flat {
-            let troubled: usize = all().map(ClusterState::needing_attention).sum();
-            return Self { page: page.saturating_sub(model.clusters.count()) / troubled.max(1), fits_all: false };
+            return Self { page, fits_all: false };
         }
         // A service in trouble has a line below it.
         let lines = |cluster: &ClusterState| {

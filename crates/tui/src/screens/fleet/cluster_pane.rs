@@ -4,6 +4,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::world::ConnectionState;
 
 use crate::action::Action;
 use crate::filter::FleetFilter;
@@ -33,6 +34,14 @@ pub(super) fn run_on_clusters(model: &mut Model, fleet: &mut FleetState, action:
         switch(model, fleet);
     } else {
         return ActionOutcome::NotMine;
+    }
+    // The screen beside the list follows its cursor, but only a key that says so connects to a cluster.
+    if model.has_lists()
+        && fleet.cluster != model.active
+        && model.clusters[fleet.cluster].world.link != ConnectionState::Closed
+    {
+        switch(model, fleet);
+        fleet.pane = FocusedPane::Clusters;
     }
     ActionOutcome::Handled
 }

@@ -1,4 +1,5 @@
-//! The lists of clusters and nodes, which stand beside every screen that has room for them.
+//! The lists of clusters and nodes, which stand beside every screen that has room for them. On the first screen, they take
+//! the cursor.
 
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::{Node, NodeState};
@@ -7,23 +8,23 @@ use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
 use ratatui::text::Line;
 
-use super::order::{NodeOrder, is_well, nodes_in_order};
-use super::{FleetState, FocusedPane, hold_node};
+use super::order::is_well;
+use super::{FleetState, FocusedPane, marks, nodes};
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
-use crate::layout::{Area as _, Panes, to_cells};
+use crate::layout::{Area as _, Panes, scrolled, to_cells};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::counts::ClusterSign;
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::pane::Title;
-use crate::widgets::styled_text::{styled, text_width, without_middle};
+use crate::widgets::styled_text::{dotted, styled, text_width};
 use crate::widgets::{frame, symbols};
 use crate::wrap::width;
 
 /// A line of the lists.
 #[derive(Clone, Copy)]
-enum Item<'a> {
+pub(crate) enum Item<'a> {
     Cluster(ClusterId),
     Node(&'a Node),
     /// The number of those that have no room.
@@ -48,16 +49,40 @@ fn fitted<'a>(items: &[(Item<'a>, bool)], lines: usize) -> Vec<Item<'a>> {
     kept.into_iter().map(|at| items[at].0).chain((hidden > 0).then_some(Item::More(hidden))).collect()
 }
 
-/// Returns the lines of the clusters and of the nodes, each with their area.
-fn items<'a>(areas: &Panes, model: &'a Model) -> [(Rect, Vec<Item<'a>>); 2] {
+/// A list as it stands on the screen.
+struct ShownList<'a> {
+    area: Rect,
+    items: Vec<Item<'a>>,
+    /// The line that has the cursor.
+    cursor: Option<usize>,
+}
+
+impl<'a> ShownList<'a> {
+    /// A list with the cursor scrolls. Each item says whether it matters.
+    fn new(area: Rect, items: &[(Item<'a>, bool)], cursor: Option<usize>) -> Self {
+        let lines = usize::from(area.height);
+        let Some(at) = cursor else { return Self { area, items: fitted(items, lines), cursor } };
+        let top = scrolled(0, (at, 1), lines, items.len());
+        Self {
+            area,
+            items: items.iter().skip(top).take(lines).map(|(item, _)| *item).collect(),
+            cursor: Some(at - top),
+        }
+    }
+}
+
+fn shown<'a>(areas: &Panes, model: &'a Model, fleet: &'a FleetState) -> [ShownList<'a>; 2] {
     let cluster = |(id, cluster)| {
         (Item::Cluster(id), id == model.active || ClusterSign::of(cluster).condition <= Condition::AtRisk)
     };
     let node = |node| (Item::Node(node), !is_well(model.world(), node));
     let clusters: Vec<_> = model.clusters.iter().map(cluster).collect();
-    let nodes: Vec<_> = nodes_in_order(model.world(), NodeOrder::default()).into_iter().map(node).collect();
-
-    [(areas.table, fitted(&clusters, areas.table.height.into())), (areas.pane, fitted(&nodes, areas.pane_lines()))]
+    let nodes: Vec<_> = nodes(model, fleet).into_iter().map(node).collect();
+    let cursor = |pane, at| (model.is_at_home() && fleet.pane == pane).then_some(at);
+    [
+        ShownList::new(areas.table, &clusters, cursor(FocusedPane::Clusters, model.clusters.place(fleet.cluster))),
+        ShownList::new(areas.pane, &nodes, cursor(FocusedPane::Nodes, fleet.node)),
+    ]
 }
 
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState) {
@@ -65,20 +90,31 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         return;
     }
     let areas = areas(area, model);
+    let lists = shown(&areas, model, fleet);
     let is_offered = model.is_at_home() && fleet.pane == FocusedPane::Services;
     let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::NextPane).filter(|_| is_offered);
     let note = node_note(model, fleet).or(key.map(|key| (StyleRole::Dim, key.to_string())));
-    let nodes = Title::new("Nodes").with_note(Vec::from_iter(note));
-    frame::borders(frame, model, &areas, &Title::new("Clusters"), &nodes);
+    frame::borders(frame, model, &areas, &Title::new("Clusters"), &Title::new("Nodes").with_note(dotted(note)));
+    if let Some(line) = lists[1].cursor {
+        frame::scrollbar(frame, model, areas.pane, fleet.node - line, model.world().nodes.len());
+    }
 
-    for (area, items) in items(&areas, model) {
+    for ShownList { area, items, cursor } in lists {
         for (at, item) in items.into_iter().enumerate() {
-            draw(frame, area, at, &line(model, item, areas.room()));
-            if matches!(item, Item::Cluster(id) if id == model.active) && model.clusters.count() > 1 {
-                select(frame, area, at, model, false);
+            draw(frame, area, at, &line(model, fleet, item, areas.room()));
+            let is_active = matches!(item, Item::Cluster(id) if id == model.active) && model.clusters.count() > 1;
+            if cursor == Some(at) || is_active {
+                select(frame, area, at, model, cursor == Some(at));
             }
         }
     }
+}
+
+/// Returns the key that shows the cluster at this place, with a blank; only blanks if it has none.
+pub(crate) fn digit(model: &Model, place: usize) -> (StyleRole, String) {
+    let is_bound = model.config.keymap.keys_for(KeyContext::Fleet, Action::Cluster).is_some();
+    let has_key = is_bound && model.clusters.count() > 1 && place < 9;
+    (StyleRole::KeyDim, if has_key { format!("{} ", place + 1) } else { "  ".to_owned() })
 }
 
 /// Says what is wrong with the nodes as a whole.
@@ -88,39 +124,36 @@ pub(super) fn node_note(model: &Model, fleet: &FleetState) -> Option<(StyleRole,
     (down > 0).then(|| (StyleRole::Failing, format!("{down} down"))).or(uneven)
 }
 
-/// Builds a line with a name at its beginning and a state at its end.
-fn line(model: &Model, item: Item<'_>, room: usize) -> Line<'static> {
-    let (name, state) = match item {
-        Item::More(count) => (styled(StyleRole::Dim, format!("{count} more")), (StyleRole::Dim, String::new())),
+/// Builds a line with a name at its beginning, and at its end a state if that has room.
+fn line(model: &Model, fleet: &FleetState, item: Item<'_>, room: usize) -> Line<'static> {
+    let (mark, name, states) = match item {
+        Item::More(count) => (None, styled(StyleRole::Dim, format!("{count} more")), Vec::new()),
         Item::Cluster(id) => {
             let (name, sign) = (clean(model.clusters[id].title()), ClusterSign::of(&model.clusters[id]));
-            let state = if width(&name) + 1 + width(&sign.text().1) <= room { sign.text() } else { sign.brief() };
-            (styled(if id == model.active { StyleRole::Title } else { StyleRole::Text }, name), state)
+            let name = (if id == model.active { StyleRole::Title } else { StyleRole::Text }, name);
+            let bare = (sign.text().0, sign.condition.sign().to_string());
+            (None, vec![digit(model, model.clusters.place(id)), name], vec![sign.text(), sign.brief(), bare])
         }
         Item::Node(node) => {
             let (sign, word, role) = symbols::node(model.world(), node);
-            let name = vec![(role, format!("{sign} ")), (StyleRole::Text, clean(&node.hostname))];
-            let state = if word.is_empty() && node.leader { (StyleRole::Dim, "leader") } else { (role, word) };
-            // The sign says most of what the word says.
-            let word = if text_width(&name) + 1 + width(state.1) <= room { state.1 } else { "" };
-            (name, (state.0, word.to_owned()))
+            let label = model.cluster().widest.node_label(&node.hostname);
+            let (word_role, word) =
+                if word.is_empty() && node.leader { (StyleRole::Dim, "leader") } else { (role, word) };
+            let name = vec![(role, format!("{sign} ")), (StyleRole::Text, label)];
+            (marks::share_of_node(fleet, node).sign(), name, vec![(word_role, word.to_owned())])
         }
     };
-    let cells = room.saturating_sub(width(&state.1));
-    let name = without_middle(&name, cells.saturating_sub(usize::from(!state.1.is_empty())));
-    LineBuilder::new(model.theme(), room + 1).gap(1).put_all(&name).until(cells + 1).put(state.0, &state.1).line()
+    let (role, mark) = mark.unwrap_or((StyleRole::Text, " "));
+    let mut pen = LineBuilder::new(model.theme(), room + 1);
+    pen.put(role, mark).put_all(&name);
+    if let Some((role, state)) = states.iter().find(|(_, state)| text_width(&name) + 1 + width(state) <= room) {
+        pen.until(room + 1 - width(state)).put(*role, state);
+    }
+    pen.line()
 }
 
-/// Gives the focus to the cluster or the node at a cell of the screen; returns whether there is one.
-pub(super) fn click(model: &Model, fleet: &mut FleetState, column: u16, row: u16) -> bool {
-    let all = items(&areas(model.frame_layout().lists, model), model);
-    match all.iter().find_map(|(area, items)| items.get(area.line_at(column, row)?)) {
-        Some(Item::Cluster(id)) => (fleet.pane, fleet.cluster) = (FocusedPane::Clusters, *id),
-        Some(Item::Node(node)) => {
-            (fleet.pane, fleet.node_id) = (FocusedPane::Nodes, Some(node.id.clone()));
-            hold_node(model, fleet);
-        }
-        Some(Item::More(_)) | None => return false,
-    }
-    true
+/// Returns the cluster or the node at a cell of the screen.
+pub(crate) fn item_at<'a>(model: &'a Model, fleet: &'a FleetState, column: u16, row: u16) -> Option<Item<'a>> {
+    let lists = shown(&areas(model.frame_layout().lists, model), model, fleet);
+    lists.iter().find_map(|list| list.items.get(list.area.line_at(column, row)?).copied())
 }

@@ -27,7 +27,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{GroupKey, Node};
+use pinnace_core::swarm::{GroupKey, GroupKind, Node};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;
@@ -219,6 +219,8 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::PreviousTrouble,
     Action::Details,
     Action::Why,
+    Action::Settings,
+    Action::Cluster,
     Action::NodeActions,
     Action::Variables,
     Action::Shell,
@@ -376,9 +378,10 @@ impl Screen for FleetState {
             _ if marked_actions::has_marks(model, self) => {
                 (vec![A::Rollback, A::Redeploy, A::PickImage, A::SetReplicas, A::Mark], &[])
             }
-            (_, Some(FleetRow::Service(_))) => {
-                (service_keys::of(model, self, selection), &[A::Open, A::Filter, A::Outdated])
-            }
+            (_, Some(FleetRow::Service(_))) => (
+                service_keys::of(model, self, selection),
+                &[A::Open, A::Outdated, A::Filter, A::Redeploy, A::SetReplicas],
+            ),
             _ => (
                 service_keys::urgent(model, self, selection),
                 &[A::Rollback, A::PickImage, A::Pins, A::Logs, A::Outdated, A::Filter, A::Open, A::NextPane],
@@ -476,11 +479,26 @@ pub(crate) fn page(model: &Model) -> usize {
 fn panes(model: &Model, fleet: &FleetState) -> Panes {
     let rows = match fleet.pane {
         _ if model.is_pane_hidden => return Panes::without_pane(model.body()),
-        FocusedPane::Services => totals_from(model, fleet, 0).lines,
         FocusedPane::Nodes => model.world().nodes.len(),
-        FocusedPane::Clusters => model.clusters.count(),
+        FocusedPane::Clusters if !model.has_lists() => model.clusters.count(),
+        _ => most_lines(model, fleet),
     };
     model.panes(rows, 0)
+}
+
+/// Returns the lines that the list would need if each service had a line below it, so that no state moves the divider.
+fn most_lines(model: &Model, fleet: &FleetState) -> usize {
+    let listed = totals_from(model, fleet, 0);
+    if !fleet.filter.is_empty() {
+        return 2 * listed.rows;
+    }
+    let most = usize::from(model.size.height);
+    let shown = model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
+    let lines = shown.map(|(_, ClusterState { world, .. })| {
+        let headings = world.groups().take(most).filter(|(group, _)| group.kind != GroupKind::Service);
+        usize::from(model.all_clusters) + headings.count() + 2 * world.services.len()
+    });
+    lines.sum::<usize>().max(listed.lines)
 }
 
 /// Scrolls so that the cursor's row is on the screen.
@@ -523,7 +541,7 @@ pub(crate) fn set_filter(model: &mut Model, fleet: &mut FleetState, text: &str) 
     }
 }
 
-fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
+fn next_pane(model: &Model, fleet: &mut FleetState, forward: bool) {
     // The nodes are needed more often than the clusters.
     let mut panes = vec![FocusedPane::Services];
     // Before the first lists arrived, the nodes are still to come.
@@ -535,10 +553,6 @@ fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     }
     fleet.pane = neighbour(&panes, fleet.pane, forward);
     fleet.cluster = model.active;
-    if fleet.pane != FocusedPane::Services && model.are_lists_hidden {
-        model.are_lists_hidden = false;
-        rebuild(model, fleet);
-    }
     hold_node(model, fleet);
 }
 

@@ -1,8 +1,9 @@
 //! What is under the mouse on the fleet screen.
 
 use super::cluster_lists::{self, rows_on};
+use super::lists::{self, Item};
 use super::order::FleetOrder;
-use super::{FleetState, FocusedPane, lists, panes, row_view, sort_services};
+use super::{FleetState, FocusedPane, hold_node, panes, row_view, sort_services};
 use crate::action::Action;
 use crate::layout::{Area as _, Panes};
 use crate::model::Model;
@@ -10,10 +11,15 @@ use crate::motion::ListState;
 use crate::screens::Click;
 
 pub(super) fn click(model: &mut Model, fleet: &mut FleetState, column: u16, row: u16) -> Option<Click> {
-    let before = (fleet.pane, fleet.cluster, fleet.node_id.clone());
-    if lists::click(model, fleet, column, row) {
-        let is_repeated = before == (fleet.pane, fleet.cluster, fleet.node_id.clone());
+    if let Some(Item::Node(node)) = lists::item_at(model, fleet, column, row) {
+        let is_repeated = fleet.pane == FocusedPane::Nodes && fleet.node_id.as_ref() == Some(&node.id);
+        (fleet.pane, fleet.node_id) = (FocusedPane::Nodes, Some(node.id.clone()));
+        hold_node(model, fleet);
         return is_repeated.then_some(Click::Press(Action::Open));
+    }
+    if model.has_lists() && fleet.pane != FocusedPane::Services {
+        let is_beside = model.body().line_at(column, row).is_some();
+        return is_beside.then_some(Click::Press(Action::Open));
     }
     let panes = panes(model, fleet);
     let (selected, count) = match fleet.pane {

@@ -3,12 +3,14 @@
 use pinnace_core::diagnosis::spread::UnevenSpread;
 
 use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::nodes::WatchedNode;
 use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;
 use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
+use crate::widgets::pane::LabelledText;
 
 /// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
@@ -61,18 +63,19 @@ pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
 }
 
 /// Says that tasks are unevenly spread, and while the nodes are focused, which key helps.
-pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<String> {
+pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledText> {
     let uneven = fleet.uneven.as_ref()?;
     let key =
         model.config.keymap.keys_for(KeyContext::Fleet, Action::Redeploy).filter(|_| fleet.pane == FocusedPane::Nodes);
     let offer = key.map(|key| format!("; {key} redeploys {}", uneven.counted())).unwrap_or_default();
-    Some(uneven.describe() + &offer)
+    Some(LabelledText::new("spread", StyleRole::Waiting, uneven.describe() + &offer))
 }
 
 /// Makes the report on the node under the cursor while the pane shows it; `knowledge` means that something was observed.
 pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
     let known = fleet.node_details.take();
-    let is_shown = model.is_at_home() && fleet.pane == FocusedPane::Nodes && !model.is_pane_hidden;
+    let is_shown =
+        model.is_at_home() && fleet.pane == FocusedPane::Nodes && (!model.is_pane_hidden || model.has_lists());
     let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
     fleet.node_details = here.map(|node| {
         let known = known.filter(|known| known.node == node.id);

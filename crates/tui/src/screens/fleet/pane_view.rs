@@ -99,8 +99,7 @@ fn add_changes(pane: &mut Pane<'_>, model: &Model, group: &GroupKey, scope: &Sco
 fn node<'a>(model: &'a Model, fleet: &FleetState) -> Pane<'a> {
     let Some(watched) = &fleet.node_details else { return Pane::new(model, Title::default()) };
     let mut pane = Pane::new(model, Title::new(clean(&watched.name)));
-    let spread = spread_note(model, fleet).map(|note| LabelledText::new("spread", StyleRole::Waiting, note));
-    pane.facts(&spread.into_iter().chain(node_summary::lines(model, watched)).collect::<Vec<_>>());
+    pane.facts(&spread_note(model, fleet).into_iter().chain(node_summary::lines(model, watched)).collect::<Vec<_>>());
     pane
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::reference::{ImageRef, short};
+use pinnace_core::reference::short;
 use pinnace_core::report::summary::{Condition, Explanation, LastChange, Status, Summary};
 use pinnace_core::swarm::{GroupKind, HealthState};
 use pinnace_core::text::name_list::{counted, plural};
@@ -16,30 +16,28 @@ use super::{FleetState, cluster_heading, marks};
 use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::badges::Badge;
+use crate::model::widest::{WidestTexts, image_label};
 use crate::model::{Model, ago_in_words};
 use crate::screens::service_pane;
-use crate::widgets::styled_text::{StyledText, dotted, styled};
+use crate::widgets::styled_text::{StyledText, dotted, plain, styled};
 use crate::widgets::symbols::{self, ShownStatus};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::usage;
 use crate::wrap::{cut_error, end, width};
 
 /// The columns, each with the order that a click on its heading chooses.
-const COLUMNS: [(&str, Fit, Option<FleetOrder>); 11] = [
+const COLUMNS: [(&str, Fit, Option<FleetOrder>); 10] = [
     ("  SERVICE", Fit::Name, Some(FleetOrder::Name)),
     ("CLUSTER", Fit::Name, None),
     ("STATE", Fit::Whole, Some(FleetOrder::Trouble)),
     ("TASKS", Fit::Whole, Some(FleetOrder::Tasks)),
     ("IMAGE", Fit::Tag, Some(FleetOrder::Image)),
-    ("", Fit::Whole, None),
     ("PORTS", Fit::Optional, None),
     ("CPU", Fit::Optional, None),
     ("MEMORY", Fit::Optional, None),
     ("REGISTRY", Fit::Optional, None),
     ("LAST CHANGE", Fit::Rest, Some(FleetOrder::Since)),
 ];
-/// The number of columns up to that of the state.
-const UP_TO_STATE: usize = 3;
 /// The most cells of the column with the ports.
 const PORTS: usize = 18;
 /// The blanks before the line below a service.
@@ -57,7 +55,6 @@ struct Cells {
     state: StyledText,
     tasks: StyledText,
     image: StyledText,
-    badges: StyledText,
     ports: StyledText,
     cpu: StyledText,
     memory: StyledText,
@@ -67,96 +64,74 @@ struct Cells {
 
 impl From<Cells> for Row {
     fn from(cells: Cells) -> Self {
-        let Cells { name, cluster, state, tasks, image, badges, ports, cpu, memory, minor_badges, last_change } = cells;
-        Self::new([name, cluster, state, tasks, image, badges, ports, cpu, memory, minor_badges, last_change])
+        let Cells { name, cluster, state, tasks, image, ports, cpu, memory, minor_badges, last_change } = cells;
+        Self::new([name, cluster, state, tasks, image, ports, cpu, memory, minor_badges, last_change])
     }
 }
 
-/// How much of its image a row names.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum ImageForm {
-    /// With the name of its repository, unless that repeats the name of the service.
-    Named,
-    TagAlone,
-}
-
-/// Builds the rows on the screen. No tag is cut for the name of its repository.
+/// Builds the rows on the screen.
 pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
-    let expected = expected_widths(model, fleet);
-    let named = table_with(model, fleet, panes, &expected, ImageForm::Named);
-    let is_cut = [Fit::Name, Fit::Tag].into_iter().any(|fit| named.cuts(fit, panes, model));
-    if is_cut { table_with(model, fleet, panes, &expected, ImageForm::TagAlone) } else { named }
-}
-
-fn table_with(model: &Model, fleet: &FleetState, panes: &Panes, expected: &[usize], images: ImageForm) -> Table {
-    let column = |(heading, fit, order): (&str, Fit, Option<FleetOrder>)| {
-        let is_sorted = order == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
-        Column::new(format!("{heading}{}", if is_sorted { symbols::order(fleet.order.ascends()) } else { "" }), fit)
-    };
+    let named = columns(model, fleet, true);
+    let names_images = Table::has_room_for(&named, model);
     let shown = rows_on(model, fleet, fleet.top..fleet.top + panes.page());
     let cursor = cluster_lists::place(model, fleet);
-    let view = |placed: &PlacedRow<'_>| RowView {
-        model,
-        world: &model.clusters[placed.cluster].world,
-        has_unchecked: !model.clusters[placed.cluster].unchecked.is_empty(),
-        images,
-        room: panes.room(),
-    };
     let row = |placed: &PlacedRow<'_>| {
+        let cluster = &model.clusters[placed.cluster];
+        let view = RowView {
+            model,
+            world: &cluster.world,
+            widest: &cluster.widest,
+            has_unchecked: !cluster.unchecked.is_empty(),
+            names_images,
+            room: panes.room(),
+        };
         let undecided = is_undecided(model, fleet, placed.cluster, placed.row).then_some((StyleRole::Unknown, "?"));
         let mark = marks::share(model, fleet, placed.cluster, placed.row).sign().or(undecided);
-        Row { mark, ..view(placed).row(placed.row, fleet) }
+        Row { mark, ..view.row(placed.row, fleet) }
     };
-    let mut table = Table {
-        columns: COLUMNS
-            .map(column)
-            .into_iter()
-            .zip(expected.iter().copied())
-            .map(|(column, cells)| column.expecting(cells))
-            .collect(),
+    Table {
+        columns: if names_images { named } else { columns(model, fleet, false) },
         rows: shown.iter().map(row).collect(),
         selected: shown.iter().position(|placed| placed.place == cursor),
         cut_lines: shown.first().map_or(0, |first| fleet.top.saturating_sub(first.line)),
         top: fleet.top,
         total: totals_from(model, fleet, 0).lines,
-    };
-    // On a page full of trouble, an explanation has no line of its own. It is worth more than the columns behind the state.
-    let mut squeezed = Vec::new();
-    for (at, placed) in shown.iter().enumerate() {
-        let FleetRow::Service(row) = placed.row else { continue };
-        if row.lines == 0 && row.all_lines() > 0 && !matches!(row.note, Some(RowNote::Role(_))) {
-            table.rows[at].cells.truncate(UP_TO_STATE + 1);
-            squeezed.push((at, view(placed), row));
-        }
     }
-    let cells = table.room_behind(UP_TO_STATE, panes, model);
-    for (at, view, row) in squeezed {
-        table.rows[at].cells[UP_TO_STATE] = view.explanation(row, cells);
-    }
-    table
 }
 
-/// Returns the widths that the columns need for all services, in the order of [`COLUMNS`].
-fn expected_widths(model: &Model, fleet: &FleetState) -> [usize; COLUMNS.len()] {
-    let shown = model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
-    let (mut name, mut cluster, mut image, mut ports) = (0, 0, 0, 0);
-    for (_, state) in shown {
-        cluster = if fleet.is_flat(model) { cluster.max(width(state.title())).max("CLUSTER".len()) } else { 0 };
-        name = name.max(state.widest.name);
-        image = image.max(state.widest.tag);
-        ports = if state.widest.has_ports { "80, 443".len() } else { ports };
-    }
-    let [indent, state, tasks, cpu, memory] = ["  ● ", "crash-loop", "TASKS", "0.25", "512 MiB"].map(width);
-    let [registry, last_change] = ["tag moved", "4m ago: image, PORT"].map(width);
-    [indent + name, cluster, state, tasks, image.max("IMAGE".len()), 0, ports, cpu, memory, registry, last_change]
+/// Makes the columns for all services, whatever their states. The repositories of the images come before the optional ones.
+fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column> {
+    let is_flat = fleet.is_flat(model);
+    let shown = || model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
+    let widest = |of: &dyn Fn(&WidestTexts) -> usize| shown().map(|(_, one)| of(&one.widest)).max().unwrap_or(0);
+    let optional = |cells: usize| if names_images { cells } else { 0 };
+    let sizes = [
+        widest(&|widest| widest.row_name(is_flat)),
+        shown().filter(|_| is_flat).map(|(_, one)| width(one.title())).max().unwrap_or(0),
+        "crash-loop".len(),
+        widest(&WidestTexts::task_counts),
+        widest(&|widest| if names_images { widest.named_tag } else { widest.tag }).max("10 images".len()),
+        optional(widest(&|widest| widest.ports).min(PORTS)),
+        optional("10.25".len()),
+        optional("1023 MiB".len()),
+        optional(Badge::BaseOld.label().len()),
+        "12m ago: image, DATABASE_URL".len(),
+    ];
+    let column = |((heading, fit, order), cells): ((&str, Fit, Option<FleetOrder>), usize)| {
+        let is_sorted = order == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
+        let sign = if is_sorted { symbols::order(fleet.order.ascends()) } else { "" };
+        Column::new(format!("{heading}{sign}"), fit).sized(cells)
+    };
+    COLUMNS.into_iter().zip(sizes).map(column).collect()
 }
 
 struct RowView<'a> {
     model: &'a Model,
     world: &'a World,
+    widest: &'a WidestTexts,
     /// Set if the log of some service of the cluster was not read.
     has_unchecked: bool,
-    images: ImageForm,
+    names_images: bool,
     room: usize,
 }
 
@@ -190,7 +165,9 @@ impl RowView<'_> {
 
     fn group(&self, row: &GroupRow) -> Row {
         let is_unread = row.has_unchecked && row.status.condition == Condition::Ok && !self.world.is_checking;
-        let status = ShownStatus::of(self.world, if is_unread { UNREAD } else { row.status });
+        // Its tasks run. That they work is known once their logs were read.
+        let status =
+            ShownStatus::of(self.world, if is_unread { Status { word: "up", ..row.status } } else { row.status });
         let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open) };
         let mut name = styled(StyleRole::Dim, format!("{fold} "));
         let own = clean(&row.group.name);
@@ -208,21 +185,25 @@ impl RowView<'_> {
         if row.open {
             return Row::line(name);
         }
-        let badges = match (row.troubled, row.returned, row.drifted) {
-            (0, 0, 0) => Vec::new(),
-            (0, 0, drifted) => styled(StyleRole::Waiting, format!("{drifted} drifted")),
-            (0, returned, _) => styled(StyleRole::Waiting, format!("{returned} {}", Badge::Returned.label())),
-            (troubled, ..) => styled(status.role, format!("{troubled} of {}", row.services)),
+        let (state, tasks) =
+            (styled(status.role, status.word), styled(StyleRole::Dim, format!("{}/{}", row.running, row.desired)));
+        let news = match (row.troubled, row.returned, row.drifted) {
+            (0, 0, 0) => None,
+            (0, 0, drifted) => Some((StyleRole::Waiting, format!("{drifted} drifted"))),
+            (0, returned, _) => Some((StyleRole::Waiting, format!("{returned} {}", Badge::Returned.label()))),
+            (troubled, ..) => Some((status.role, format!("{troubled} of {} in trouble", row.services))),
         };
+        if let Some(news) = news {
+            return Row::new([name, cluster, state, tasks, vec![news]]);
+        }
         let tags: BTreeSet<String> = row.images.iter().map(|image| clean(&short(image))).collect();
         let image = if tags.len() == 1 { tags.into_iter().collect() } else { counted(row.images.len(), "image") };
         Row::from(Cells {
             name,
             cluster,
-            state: styled(status.role, status.word),
-            tasks: styled(StyleRole::Dim, format!("{}/{}", row.running, row.desired)),
+            state,
+            tasks,
             image: styled(StyleRole::Dim, image),
-            badges,
             last_change: self.last_change(&LastChange { at: row.changed, parts: String::new() }),
             ..Cells::default()
         })
@@ -235,10 +216,10 @@ impl RowView<'_> {
         // A dot marks a service outside of any stack.
         let mut name = styled(StyleRole::Dim, if row.nested || row.cluster.is_some() { "  " } else { "· " });
         name.extend(shown.before(role, &row.label));
-        name.extend(row.host.as_ref().map(|host| (StyleRole::Dim, format!(" {host}"))));
+        name.extend(row.host.as_ref().map(|host| (StyleRole::Dim, format!(" {}", self.widest.node_label(host)))));
         let is_short = running < desired && row.state.is_trouble();
         let tasks = if row.service.is_some() { format!("{running}/{desired}") } else { String::new() };
-        let (minor, major): (Vec<Badge>, Vec<Badge>) = row.marks.iter().partition(|badge| badge.is_minor());
+        let minor = row.marks.iter().find(|badge| badge.news().is_none());
         let [cpu, memory] = self.usage(row);
 
         let mut line = Row::from(Cells {
@@ -247,25 +228,41 @@ impl RowView<'_> {
             state: styled(shown.role, shown.word),
             tasks: styled(if is_short { shown.role } else { role }, tasks),
             image: styled(role, self.image(row)),
-            // The pane has the others.
-            badges: styled(StyleRole::Waiting, major.first().map_or("", |badge| badge.label())),
             ports: styled(StyleRole::Dim, end(&row.ports, PORTS)),
             cpu,
             memory,
-            minor_badges: styled(StyleRole::Dim, minor.first().map_or("", |badge| badge.label())),
+            minor_badges: styled(StyleRole::Dim, minor.map_or("", |badge| badge.label())),
             last_change: self.last_change(&row.last_change),
         });
-        if row.lines > 0 {
-            let explanation = self.explanation(row, self.room.saturating_sub(BELOW));
-            line.below.push([styled(StyleRole::Text, " ".repeat(BELOW)), explanation].concat());
+        if row.has_line_below() {
+            line.below.push([styled(StyleRole::Text, " ".repeat(BELOW)), self.line_below(row)].concat());
         }
         line
     }
 
+    /// Explains the state of a row. Its most notable badge comes first, unless the explanation says as much; the pane has the others.
+    fn line_below(&self, row: &ServiceRow) -> StyledText {
+        let room = self.room.saturating_sub(BELOW);
+        let explanation = self.explanation(row, room);
+        let said = plain(&explanation).to_lowercase();
+        let is_said = |badge: &&Badge| match badge {
+            Badge::Paused if row.summary.old_version.is_some() => true,
+            Badge::Gone if said.contains("no such image") => true,
+            Badge::Returned => matches!(row.note, Some(RowNote::Returned(_))),
+            _ => said.contains(badge.label()),
+        };
+        let news = row.marks.iter().filter(|badge| !is_said(badge)).find_map(|badge| badge.news());
+        let Some(news) = (row.is_old && row.cluster.is_some()).then_some("last known").or(news) else {
+            return explanation;
+        };
+        let separator = if said.is_empty() { "" } else { " · " };
+        let lead = vec![(StyleRole::Waiting, news.to_owned()), (StyleRole::Dim, separator.to_owned())];
+        [lead, self.explanation(row, room.saturating_sub(width(news) + width(separator)))].concat()
+    }
+
     fn image(&self, row: &ServiceRow) -> String {
-        let Ok(image) = ImageRef::parse(&row.summary.image) else { return row.summary.image.clone() };
-        let is_db_node = row.group.kind == GroupKind::Database && row.member != row.name;
-        image.short(self.images == ImageForm::Named && !is_db_node && !row.name.ends_with(image.name()))
+        let is_instance = row.group.kind == GroupKind::Database && row.member != row.name;
+        image_label(&row.summary.image, &row.name, self.names_images && !is_instance)
     }
 
     fn usage(&self, row: &ServiceRow) -> [StyledText; 2] {
@@ -321,16 +318,9 @@ impl RowView<'_> {
     }
 }
 
-/// The state of a folded group whose tasks run, until all its logs were read.
-const UNREAD: Status = Status { condition: Condition::Unknown, word: "unread" };
 const GONE: &str = "the swarm no longer has this service";
 
 /// Names the cluster of a row in a flat list.
 fn cluster_cell(cluster: Option<&str>, is_old: bool) -> StyledText {
-    match cluster {
-        Some(cluster) if is_old => {
-            vec![(StyleRole::Unknown, cluster.to_owned()), (StyleRole::Unknown, " (old)".to_owned())]
-        }
-        cluster => styled(StyleRole::Text, cluster.unwrap_or_default()),
-    }
+    styled(if is_old { StyleRole::Unknown } else { StyleRole::Text }, cluster.unwrap_or_default())
 }

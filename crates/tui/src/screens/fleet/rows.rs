@@ -1,7 +1,7 @@
 //! The rows of the fleet: groups with their services, as a pure function of the observed state and the folds.
 //!
 //! Rows in trouble come first, so that the first page shows them with their errors and without any key. To make
-//! room for them, healthy groups and services are left out, and in the end the detail lines below failing rows.
+//! room for them, healthy groups and services are left out.
 
 pub(crate) mod group;
 pub(crate) mod list_rows;
@@ -133,7 +133,7 @@ impl FleetRow {
 
     /// Returns the number of screen lines that the row takes.
     pub fn lines(&self) -> usize {
-        1 + self.service().map_or(0, |row| row.lines)
+        1 + usize::from(self.service().is_some_and(ServiceRow::has_line_below))
     }
 
     /// Returns whether the row needs an operator: a service in trouble or with what was rolled back, or an unfinished change.
@@ -235,14 +235,11 @@ pub struct ServiceRow {
     pub image: String,
     /// The ports that it publishes, as text.
     pub ports: String,
-    /// The badges beside the image.
     pub marks: Vec<Badge>,
     /// True if the cluster does not answer, so that all this is as it was last known.
     pub is_old: bool,
     pub last_change: LastChange,
     pub note: Option<RowNote>,
-    /// 1 if it has a line below it, and the page has room for that.
-    pub lines: usize,
     /// The title of the cluster, in a flat list.
     pub cluster: Option<String>,
 }
@@ -253,9 +250,9 @@ impl ServiceRow {
         self.is_root || matches!(self.note, Some(RowNote::Unfinished(_) | RowNote::Returned(_)))
     }
 
-    /// Returns the number of lines below the row if there is room.
-    pub(crate) fn all_lines(&self) -> usize {
-        usize::from(self.note.is_some() || self.summary.old_version.is_some() || self.summary.explanation.is_some())
+    pub(super) fn has_line_below(&self) -> bool {
+        let is_explained = self.summary.old_version.is_some() || self.summary.explanation.is_some();
+        is_explained || self.note.is_some() || self.marks.iter().any(|badge| badge.news().is_some())
     }
 }
 
@@ -309,7 +306,7 @@ pub struct FleetRowsInput<'a> {
     pub kept: Option<&'a FleetRowId>,
     /// The title of the cluster if the list is flat: without headings of groups, as its rows stand among those of other clusters.
     pub flat: Option<&'a str>,
-    /// The height of a page in lines; in a flat list, the lines that it has for a service in trouble.
+    /// The height of a page in lines.
     pub page: usize,
     pub now: Time,
 }
@@ -380,7 +377,6 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
 /// others follow if the operator unfolded the cluster.
 fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetRow> {
     let is_filtered = !view.filter.is_empty();
-    let lines = usize::from(is_filtered || view.page > 1);
     let has_all = is_filtered || view.folds.cluster == Some(Fold::Open);
     let mut rows = Vec::new();
     for group in groups {
@@ -392,7 +388,7 @@ fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetR
         }
         let has_all = has_all || (is_unfinished && is_lone);
         let least = if has_all { Urgency::Healthy } else { Urgency::Trouble };
-        rows.extend(members.service_rows(view, group.key, least, lines).into_iter().map(FleetRow::Service));
+        rows.extend(members.service_rows(view, group.key, least).into_iter().map(FleetRow::Service));
     }
     rows.sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
     rows
@@ -541,8 +537,8 @@ mod tests {
         let word = |row: &FleetRow| match row {
             FleetRow::Cluster(_) => "cluster".to_owned(),
             FleetRow::Group(row) => format!("{} {}", if row.open { "v" } else { ">" }, row.group.name),
-            FleetRow::Service(row) if row.lines == 0 => format!("{} {}", row.state.label(), row.label),
-            FleetRow::Service(row) => format!("{} {} +{}", row.state.label(), row.label, row.lines),
+            FleetRow::Service(row) if !row.has_line_below() => format!("{} {}", row.state.label(), row.label),
+            FleetRow::Service(row) => format!("{} {} +1", row.state.label(), row.label),
             FleetRow::HiddenServices { services, .. } => format!("more {services}"),
             FleetRow::HiddenGroups { groups, services } => format!("rest {services} in {groups}"),
         };
@@ -620,7 +616,7 @@ mod tests {
             (14, &["v m", "failing bad +1", "ok w1", "ok w2", "ok w3", "v z", "failing bad +1", "> a", "> b"]),
             (11, &["v m", "failing bad +1", "ok w1", "ok w2", "ok w3", "v z", "failing bad +1", "> a", "rest 4 in 4"]),
             (8, &["v m", "failing bad +1", "more 3", "v z", "failing bad +1", "rest 5 in 5"]),
-            (6, &["v m", "failing bad", "more 3", "v z", "failing bad", "rest 5 in 5"]),
+            (6, &["v m", "failing bad +1", "more 3", "v z", "failing bad +1", "rest 5 in 5"]),
         ] {
             let got = words(&rows(&world, &Folds::default(), "", page));
             assert_eq!(got[..expected.len()], *expected, "{page}");

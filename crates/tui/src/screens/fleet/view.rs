@@ -1,4 +1,5 @@
-//! The view of the first screen: the services, the nodes or the clusters, whichever have the focus.
+//! The view of the first screen: the services, or what the cursor is on in the lists beside them. Without room for those
+//! lists, the nodes and the clusters are tables.
 
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::{Node, NodeState};
@@ -8,6 +9,7 @@ use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 
 use super::cluster_lists::{self, count_undecided, rows_on, totals_from};
+use super::node_pane::spread_note;
 use super::order::NodeOrder;
 use super::{FleetState, FocusedPane, lists, marks, nodes, page, pane_view, panes, row_view};
 use crate::action::{Action, KeyContext};
@@ -18,19 +20,36 @@ use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::motion::ListState;
 use crate::widgets::counts::{ClusterSign, counts};
-use crate::widgets::pane::Title;
+use crate::widgets::pane::{LabelledText, Title};
 use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::{frame, symbols};
+use crate::widgets::{frame, node_page, symbols};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
+    let has_lists = model.has_lists();
+    if let Some(watched) = fleet.node_details.as_ref().filter(|_| has_lists && fleet.pane == FocusedPane::Nodes) {
+        let marked =
+            marks::count_of_nodes(model, fleet).map(|count| LabelledText::new("nodes", StyleRole::Accent, count));
+        return node_page::view(
+            frame,
+            model,
+            watched,
+            None,
+            marked.into_iter().chain(spread_note(model, fleet)).collect(),
+        );
+    }
     let panes = panes(model, fleet);
-    let (title, table) = match fleet.pane {
+    let (title, mut table) = match fleet.pane {
         FocusedPane::Nodes => (nodes_title(model, fleet), nodes_table(model, fleet, &panes)),
-        FocusedPane::Clusters => (Title::new("Clusters"), clusters_table(model, fleet, &panes)),
-        FocusedPane::Services if fleet.list.rows.is_empty() => (title(model, fleet), why_empty(model)),
-        FocusedPane::Services => (title(model, fleet), row_view::table(model, fleet, &panes)),
+        FocusedPane::Clusters if !has_lists => (Title::new("Clusters"), clusters_table(model, fleet, &panes)),
+        FocusedPane::Clusters if fleet.cluster != model.active => {
+            let key = model.key(KeyContext::Fleet, Action::Open);
+            (Title::new("Services"), Table::empty(StyleRole::Dim, format!("{key} shows the services of this cluster.")))
+        }
+        _ if fleet.list.rows.is_empty() => (title(model, fleet), why_empty(model)),
+        _ => (title(model, fleet), row_view::table(model, fleet, &panes)),
     };
+    table.selected = table.selected.filter(|_| !has_lists || fleet.pane == FocusedPane::Services);
     frame::view(frame, model, &panes, &title, &table, &pane_view::pane(model, fleet, panes.pane_lines()));
 }
 
@@ -99,14 +118,14 @@ fn nodes_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
         Column::new(format!("{heading}{}", if is_sorted { symbols::order(order != NodeOrder::Tasks) } else { "" }), fit)
     };
     let columns = [
-        sorted("  NODE", NodeOrder::Name, Fit::Name),
-        Column::new("ROLE", Fit::Whole),
-        Column::new("STATE", Fit::Name),
+        sorted("  NODE", NodeOrder::Name, Fit::Name).sized(2 + model.cluster().widest.host),
+        Column::new("ROLE", Fit::Whole).sized("manager".len()),
+        Column::new("STATE", Fit::Whole).sized("disconnected".len()),
         sorted("TASKS", NodeOrder::Tasks, Fit::Whole).right(),
-        sorted("ENGINE", NodeOrder::Engine, Fit::Whole),
+        sorted("ENGINE", NodeOrder::Engine, Fit::Optional),
         Column::new("PLATFORM", Fit::Optional),
         Column::new("ADDRESS", Fit::Optional),
-        Column::new("", Fit::Rest),
+        Column::new("", Fit::Rest).sized("heartbeat failure".len()),
     ];
     let nodes = nodes(model, fleet);
     Table::paged(columns, panes, ListState { at: fleet.node, top: 0 }, nodes.len(), |at| Row {
@@ -126,21 +145,22 @@ fn node_row(model: &Model, node: &Node) -> Row {
     };
     // The engine writes `heartbeat failure for node in "unknown" state`.
     let message = node.state_message.split(" for node in ").next().unwrap_or_default();
+    let (state, by) = condition(node, model).unwrap_or_else(|| (word.to_owned(), String::new()));
     Row::new([
         vec![(role, format!("{sign} ")), (StyleRole::Text, clean(&node.hostname))],
         styled(StyleRole::Text, if node.leader { "leader" } else { node.role.as_str() }),
-        styled(role, condition(node, model).unwrap_or_else(|| word.to_owned())),
+        styled(role, state),
         styled(StyleRole::Text, tasks),
         styled(StyleRole::Dim, clean(&node.engine)),
         styled(StyleRole::Dim, node.platform.to_string()),
         styled(StyleRole::Dim, clean(&node.address)),
-        styled(role, clean(message)),
+        dotted([(role, clean(message)), (StyleRole::Dim, by)]),
     ])
 }
 
-/// Describes the condition of a node that takes no tasks: `drained 2h · ann`. If the node was found so, the age is the least:
+/// Describes the condition of a node that takes no tasks: `drained 2h`, and who made it so. If the node was found so, the age is the least:
 /// `drained 2h+`. `None` if no age is known.
-fn condition(node: &Node, model: &Model) -> Option<String> {
+fn condition(node: &Node, model: &Model) -> Option<(String, String)> {
     let condition = node_conditions(model.world(), node).into_iter().next()?;
     let at = condition.since()?;
     let since = match condition.origin {
@@ -148,14 +168,14 @@ fn condition(node: &Node, model: &Model) -> Option<String> {
         ConditionOrigin::Found(_) => format!("{} {}+", condition.label, ago(model, at)),
         _ => format!("{} {}", condition.label, ago(model, at)),
     };
-    Some(if condition.by().is_empty() { since } else { format!("{since} · {}", condition.by()) })
+    Some((since, if condition.by().is_empty() { String::new() } else { format!("by {}", condition.by()) }))
 }
 
 fn clusters_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
     let columns = [
-        Column::new("CLUSTER", Fit::Name),
-        Column::new("STATE", Fit::Whole),
-        Column::new("NODES", Fit::Whole),
+        Column::new("  CLUSTER", Fit::Name),
+        Column::new("STATE", Fit::Whole).at_least("✖ 100 issues".len()),
+        Column::new("NODES", Fit::Whole).at_least(1),
         Column::new("ENDPOINT", Fit::Rest),
     ];
     let clusters: Vec<&ClusterState> = model.clusters.iter().map(|(_, cluster)| cluster).collect();
@@ -164,7 +184,7 @@ fn clusters_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
         let nodes = &clusters[at].world.nodes;
         let ready = nodes.values().filter(|node| node.state == NodeState::Ready).count();
         Row::new([
-            styled(StyleRole::Text, clean(clusters[at].title())),
+            vec![lists::digit(model, at), (StyleRole::Text, clean(clusters[at].title()))],
             vec![ClusterSign::of(clusters[at]).text()],
             styled(StyleRole::Text, if nodes.is_empty() { String::new() } else { format!("{ready}/{}", nodes.len()) }),
             styled(StyleRole::Dim, clean(&clusters[at].endpoint)),

@@ -308,7 +308,7 @@ impl Screen for HistoryState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let page = model.page();
+        let page = model.halves(usize::MAX).page();
         let list = items(model, self);
         let here = self.at(&list);
         let unfolds =
@@ -355,7 +355,7 @@ impl Screen for HistoryState {
         }
         // The cursor stays on its entry, whatever arrives above it, and the entry in view.
         let list = items(model, self);
-        let ListState { at, top } = self.scroll(&list, model.page());
+        let ListState { at, top } = self.scroll(&list, model.halves(usize::MAX).page());
         if let Some(chosen) = list.get(at).map(HistoryRow::id) {
             (self.chosen, self.top) = (Some(chosen), top);
         }
@@ -384,7 +384,7 @@ impl Screen for HistoryState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let line = self.top + model.panes(usize::MAX, 0).rows().line_at(column, row)?;
+        let line = self.top + model.halves(usize::MAX).rows().line_at(column, row)?;
         let all = items(model, self);
         Some(Click::Item { selected: self.at(&all), clicked: at_line(all.iter().map(HistoryRow::lines), line)? })
     }

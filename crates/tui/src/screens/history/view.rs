@@ -35,9 +35,11 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) {
     let list = items(model, screen);
     let total = list.iter().map(HistoryRow::lines).sum();
-    let panes = model.panes(total, 0);
+    let panes = model.halves(usize::MAX);
     let scroll = screen.scroll(&list, panes.page());
-    let mut table = Table { columns: timeline_table::columns().to_vec(), top: scroll.top, total, ..Table::default() };
+    let widest = &model.clusters[screen.cluster].widest;
+    let columns = timeline_table::columns(model, list.last().map(|item| &item.entry), widest.group).to_vec();
+    let mut table = Table { columns, top: scroll.top, total, ..Table::default() };
     let mut line = 0;
     // A history can have thousands of entries: only those in view are laid out.
     for (at, item) in list.iter().enumerate() {

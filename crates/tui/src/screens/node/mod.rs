@@ -1,7 +1,5 @@
 //! The node screen: whether the machine of a node can be stopped, what depends on it, and its tasks.
 
-mod view;
-
 use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::FactQuery;
@@ -25,8 +23,8 @@ use crate::prompts::TextDialog;
 use crate::screens::{
     ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common, service_keys,
 };
-use crate::widgets::node_summary;
 use crate::widgets::task_table::task_dialog;
+use crate::widgets::{node_page, node_summary};
 
 /// One node, and the cursor in its tasks.
 #[derive(Clone, Debug)]
@@ -36,8 +34,15 @@ pub struct NodeScreenState {
 }
 
 /// The actions that only this screen has, without cursor movement.
-pub(crate) const ACTIONS: &[Action] =
-    &[Action::Open, Action::Shell, Action::NodeActions, Action::Details, Action::NextTrouble, Action::PreviousTrouble];
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::Open,
+    Action::Cluster,
+    Action::Shell,
+    Action::NodeActions,
+    Action::Details,
+    Action::NextTrouble,
+    Action::PreviousTrouble,
+];
 
 impl Screen for NodeScreenState {
     fn context(&self) -> KeyContext {
@@ -75,7 +80,7 @@ impl Screen for NodeScreenState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
-        let (page, world) = (view::panes(model, self).page(), &model.clusters[self.watched.cluster].world);
+        let (page, world) = (node_page::panes(model).page(), &model.clusters[self.watched.cluster].world);
         let listed = nodes::watched_tasks(world, &self.watched);
         match action {
             Action::Details => {
@@ -98,7 +103,7 @@ impl Screen for NodeScreenState {
     }
 
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
-        view::view(frame, model, self);
+        node_page::view(frame, model, &self.watched, Some(self.scroll), Vec::new());
     }
 
     fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
@@ -123,7 +128,7 @@ impl Screen for NodeScreenState {
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
         let count = nodes::watched_tasks(&model.clusters[self.watched.cluster].world, &self.watched).len();
-        Click::on_row(&view::panes(model, self), self.scroll, count, column, row)
+        Click::on_row(&node_page::panes(model), self.scroll, count, column, row)
     }
 
     fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {

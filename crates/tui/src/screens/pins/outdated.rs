@@ -10,10 +10,12 @@ use pinnace_core::refresh::{self, Refresh};
 use pinnace_core::report::updates::{self, Level};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
 use ratatui::Frame;
 
 use super::SavedDraft;
-use super::table::rows::PinRow;
+use super::table::rows::{PinRow, only_stack};
 use super::table::{self, PinTable};
 use super::text::EditedPins;
 use crate::action::{Action, KeyContext};
@@ -57,7 +59,7 @@ pub struct OutdatedState {
 impl OutdatedState {
     pub(crate) fn new(cluster: ClusterId) -> Self {
         Self {
-            table: PinTable::new(cluster, Level::Patch),
+            table: PinTable::of_all_groups(cluster),
             summary: String::new(),
             wants: BTreeSet::new(),
             dates: BTreeSet::new(),
@@ -75,7 +77,8 @@ impl OutdatedState {
         let services = || world.groups().flat_map(|(group, _)| world.members(group));
         self.wants = services().flat_map(|service| updates::queries(service, world, facts)).collect();
         self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
-        let refresh = Refresh::choose(&Vec::from_iter(services()), Level::Patch, &mut self.table.survey, world, facts);
+        let refresh =
+            Refresh::choose(&services().collect::<Vec<_>>(), Level::Patch, &mut self.table.survey, world, facts);
         let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh;
         self.summary = updates::news(&all);
         self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
@@ -87,7 +90,8 @@ impl OutdatedState {
         let listed = || all.iter().filter_map(|row| Some((row, world.services.get(&row.service)?)));
         let offered = listed().filter(|(row, _)| !row.offers.is_empty());
         self.wants.extend(offered.filter_map(|(_, service)| RolledBack::task_query(world, service)).take(HISTORIES));
-        self.table.set_rows(listed().map(|(_, service)| PinRow::of_service(world, &name(service), service)).collect());
+        self.table
+            .set_rows(listed().map(|(_, service)| PinRow::of_service(world, &name(world, service), service)).collect());
         self.table.scroll.at *= usize::from(self.has_moved);
         self.table.newer = all.into_iter().map(|row| (row.service.clone(), row)).collect();
 
@@ -176,9 +180,11 @@ impl OutdatedState {
 }
 
 /// Returns the name of a service; that of a database's instance is its db node, as in the list of services.
-fn name(service: &Service) -> String {
+fn name(world: &World, service: &Service) -> String {
     if is_postgres(service) {
         format!("{} {}", GroupKey::of(service).name, member_of(service))
+    } else if only_stack(world).is_some() {
+        member_of(service)
     } else {
         service.name.clone()
     }
@@ -260,7 +266,9 @@ impl Screen for OutdatedState {
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
         let counts = table::view::counts(&self.table);
         let note = if counts.is_empty() { styled(StyleRole::Text, &self.summary) } else { dotted(counts) };
-        table::view::view(frame, model, &self.table, &Title::new("Refresh").with_note(note));
+        let stack = only_stack(&model.clusters[self.table.cluster].world);
+        let name = stack.map_or("Refresh".to_owned(), |stack| format!("Refresh of {}", clean(&stack.name)));
+        table::view::view(frame, model, &self.table, &Title::new(name).with_note(note));
     }
 
     fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {

@@ -7,10 +7,12 @@ use pinnace_core::world::ConnectionState;
 
 use super::PlanState;
 use crate::config::StyleRole;
+use crate::layout::Panes;
 use crate::model::Model;
 use crate::widgets::pane::Title;
 use crate::widgets::step_table;
 use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
+use crate::wrap::width;
 
 pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     let plans: Vec<&Plan> = screen.each().map(|plan| &plan.shown.plan).collect();
@@ -19,14 +21,15 @@ pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     let applied: Vec<&Plan> = plans.iter().copied().filter(|plan| plan.active().next().is_some()).collect();
     let time = Plan::describe_total(&applied, model.config.settings.settle());
     let time = time.filter(|_| !screen.has_others() || screen.shown.plan.refresh).unwrap_or_default();
-    let note = match staleness(model, worst) {
-        Some(text) => vec![text],
-        None => dotted([
-            (StyleRole::Dim, "preview".to_owned()),
-            (StyleRole::Dim, time),
-            (StyleRole::Waiting, Impact::worst(steps).unwrap_or_default()),
-        ]),
-    };
+    let (preview, time) = ((StyleRole::Dim, "preview".to_owned()), (StyleRole::Dim, time));
+    let risk = (StyleRole::Waiting, Impact::worst(steps).unwrap_or_default());
+    // A title gives half of its line to a note. The risk comes last, and is never cut.
+    let room = Panes::without_pane(model.body()).room().saturating_sub(3);
+    let has_room =
+        |note: &StyledText| text_width(note) <= room - width(&step_table::title(model, &plans, room)).min(room / 2);
+    let notes = [dotted([preview.clone(), time, risk.clone()]), dotted([preview, risk.clone()])];
+    let note = staleness(model, worst).map(|text| vec![text]).or_else(|| notes.into_iter().find(has_room));
+    let note = note.unwrap_or_else(|| vec![risk]);
     Title::new(step_table::title(model, &plans, text_width(&note))).with_note(note)
 }
 

@@ -18,8 +18,8 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ReleasesState)
     let rows = screen.rows(model);
     let (panes, scroll) = (model.panes(rows.len(), 0), screen.scroll(model, &rows));
     let columns = [
-        Column::new("RELEASE", Fit::Whole),
-        Column::new("AGE", Fit::Whole).right(),
+        Column::new("RELEASE", Fit::Whole).at_least("10 runs now".len()),
+        Column::new("AGE", Fit::Whole).right().at_least(1),
         Column::new("BY", Fit::Name),
         Column::new("WHAT CHANGED", Fit::Rest).at_least(36),
     ];

@@ -11,11 +11,12 @@ use pinnace_core::diagnosis::health_check;
 use pinnace_core::diagnosis::placement::{PlacementDiagnosis, diagnose, waits_for_placement};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
+use pinnace_core::reference::image_at;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Task};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::{clean, command_line};
-use pinnace_core::world::World;
+use pinnace_core::world::{World, selector};
 use ratatui::Frame;
 
 use self::placement::PlacementLine;
@@ -36,7 +37,7 @@ use crate::screens::{
     service_pane,
 };
 use crate::widgets::task_table::task_dialog;
-use pinnace_core::world::selector;
+use crate::wrap::width;
 
 /// A tab of the service screen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -84,6 +85,8 @@ pub struct ServiceState {
     pub placement: Option<Arc<PlacementDiagnosis>>,
     /// Set once the operator asked for all nodes of the placement.
     pub all_nodes: bool,
+    /// The width of the longest image that a task had since the screen was opened.
+    widest_image: usize,
 }
 
 impl ServiceState {
@@ -91,7 +94,18 @@ impl ServiceState {
     pub(crate) fn new(world: &World, cluster: ClusterId, service: ServiceId, name: String, group: GroupKey) -> Self {
         let tab = if waits_for_placement(world, &service) { ServiceTab::Placement } else { ServiceTab::Tasks };
         let scroll = ListState::default();
-        Self { cluster, service, name, group, tab, scroll, order: None, placement: None, all_nodes: false }
+        Self {
+            cluster,
+            service,
+            name,
+            group,
+            tab,
+            scroll,
+            order: None,
+            placement: None,
+            all_nodes: false,
+            widest_image: 0,
+        }
     }
 
     /// Returns the places of the tasks in the world's list, in the order of the table.
@@ -122,6 +136,8 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Open,
     Action::Details,
     Action::Why,
+    Action::Settings,
+    Action::Cluster,
     Action::NodeActions,
     Action::Shell,
     Action::Variables,
@@ -237,11 +253,9 @@ impl Screen for ServiceState {
             ServiceTab::Placement => placement::command(model, self).map(|_| Action::Copy),
             ServiceTab::Tasks | ServiceTab::Changes => None,
         };
-        of_tab
-            .into_iter()
-            .chain(service_keys::of(model, self, selection))
-            .chain([Action::Shell, Action::NextPane])
-            .collect()
+        let usual = service_keys::of(model, self, selection).into_iter().filter(|action| *action != Action::Pins);
+        let own = [Action::Redeploy, Action::SetReplicas, Action::Pins, Action::Shell, Action::NextPane];
+        of_tab.into_iter().chain(usual).chain(own).collect()
     }
 
     fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
@@ -267,7 +281,12 @@ impl Screen for ServiceState {
             return;
         }
         let world = &model.clusters[self.cluster].world;
-        self.order.get_or_insert_with(|| tasks::order(world, &self.service));
+        if self.order.is_none() {
+            self.order = Some(tasks::order(world, &self.service));
+            let images: BTreeSet<&str> = world.tasks(&self.service).iter().map(|task| &*task.image).collect();
+            self.widest_image =
+                images.into_iter().map(|image| width(&image_at(image))).fold(self.widest_image, usize::max);
+        }
         if self.tab != ServiceTab::Placement || (self.placement.is_some() && !news.knowledge) {
             return;
         }
@@ -306,10 +325,20 @@ impl Screen for ServiceState {
 
 /// Beside the tasks, the pane has the larger part of the screen: it has the diagnosis. The other tabs are what they are opened for.
 fn panes(model: &Model, screen: &ServiceState) -> Panes {
-    model.panes(length(model, screen), if screen.tab == ServiceTab::Tasks { usize::MAX } else { 0 })
+    match screen.tab {
+        ServiceTab::Tasks => {
+            // Docker keeps five tasks of each slot.
+            let desired =
+                model.clusters[screen.cluster].world.health(&screen.service).map_or(0, |health| health.desired);
+            model.panes(usize::try_from(desired.saturating_mul(5)).unwrap_or(usize::MAX).max(5), usize::MAX)
+        }
+        ServiceTab::Settings => model.panes(length(model, screen), 0),
+        ServiceTab::Changes => model.halves(usize::MAX),
+        ServiceTab::Placement => model.panes(usize::MAX, 0),
+    }
 }
 
-fn show(screen: &mut ServiceState, tab: ServiceTab) {
+pub(crate) fn show(screen: &mut ServiceState, tab: ServiceTab) {
     (screen.tab, screen.scroll, screen.placement) = (tab, ListState::default(), None);
 }
 

@@ -53,13 +53,18 @@ fn tasks_table(model: &Model, world: &World, screen: &ServiceState, panes: &Pane
         let is_known = !world.services.contains_key(&screen.service) || world.knows_history(&screen.service);
         return Table::empty(StyleRole::Dim, if is_known { "no tasks" } else { "reading its tasks …" });
     }
+    let widest = &model.clusters[screen.cluster].widest;
     let task_at = |at: usize| all.get(*order.get(at)?);
-    let columns = task_table::columns(Column::new("SLOT", Fit::Whole).right());
+    let columns = task_table::columns(
+        Column::new("SLOT", Fit::Whole).right(),
+        widest.node,
+        Column::new("IMAGE", Fit::Tag).sized(screen.widest_image),
+    );
     Table::paged(columns, panes, screen.scroll, order.len(), |at| {
         let Some(task) = task_at(at) else { return Row::line(Vec::new()) };
         let follows_its_slot = at.checked_sub(1).and_then(task_at).is_some_and(|above| above.slot == task.slot);
         let slot = task.slot.filter(|_| !follows_its_slot).map(|slot| slot.to_string()).unwrap_or_default();
-        task_table::row(model, world, task, &slot, &tasks::host(world, task))
+        task_table::row(model, world, task, &slot, &widest.node_label(&tasks::host(world, task)))
     })
 }
 
@@ -83,7 +88,7 @@ fn changes_table(model: &Model, world: &World, screen: &ServiceState, panes: &Pa
         let (role, why) = timeline_table::why_empty(world, &span);
         return Table::empty(role, why);
     }
-    Table::paged(timeline_table::columns(), panes, screen.scroll, entries.len(), |at| {
+    Table::paged(timeline_table::columns(model, entries.last(), 0), panes, screen.scroll, entries.len(), |at| {
         timeline_table::row(model, &entries[at], false, "", "")
     })
 }

@@ -71,7 +71,8 @@ impl UsageState {
 
     /// The pane has the nodes, with their headings.
     fn panes(&self, model: &Model) -> Panes {
-        model.panes(self.list.services.len(), (self.list.nodes.len() + 1).min(model.page() * 2 / 3))
+        let world = &model.clusters[self.cluster].world;
+        model.panes(world.services.len(), (world.nodes.len() + 1).min(model.page() * 2 / 3))
     }
 
     fn page(&self, model: &Model) -> usize {

@@ -14,30 +14,30 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{frame, usage};
 
+const CPU: usize = "0.25 of 0.50".len();
+const BYTES: usize = "212 MiB of 1.0 GiB".len();
+
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let (panes, list) = (screen.panes(model), &screen.list);
-    let services = Table::paged(
-        columns(["SERVICE", "CPUS", "MEMORY", "MEASURED"]),
-        &panes,
-        screen.scroll,
-        list.services.len(),
-        |at| {
-            let row = &list.services[at];
-            let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
-            let why = row.tasks.iter().find_map(|task| task.not_measured.clone()).unwrap_or_default();
-            Row::new([
-                styled(StyleRole::Text, &row.name),
-                cpu,
-                memory,
-                styled(StyleRole::Dim, row.measured()),
-                styled(StyleRole::Dim, why),
-            ])
-        },
-    );
+    let widest = &model.clusters[screen.cluster].widest;
+    let mut of_services = columns([("SERVICE", widest.name), ("CPUS", CPU), ("MEMORY", BYTES), ("", 0)]);
+    of_services[3] = Column::new("MEASURED", Fit::Optional).at_least(1);
+    let services = Table::paged(of_services, &panes, screen.scroll, list.services.len(), |at| {
+        let row = &list.services[at];
+        let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
+        let why = row.tasks.iter().find_map(|task| task.not_measured.clone()).unwrap_or_default();
+        Row::new([
+            styled(StyleRole::Text, &row.name),
+            cpu,
+            memory,
+            styled(StyleRole::Dim, row.measured()),
+            styled(StyleRole::Dim, why),
+        ])
+    });
 
     let below = Panes { table: panes.pane, ..panes };
     let nodes = Table::paged(
-        columns(["NODE", "CPU", "MEMORY", "DISK"]),
+        columns([("NODE", widest.node), ("CPU", "no counter".len()), ("MEMORY", BYTES), ("DISK", BYTES)]),
         &below,
         ListState::default(),
         list.nodes.len(),
@@ -45,7 +45,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
             let node = &list.nodes[at];
             let [cpu, memory, disk] = cells(node.gauges());
             let note = styled(if node.usage.is_some() { StyleRole::Failing } else { StyleRole::Dim }, node.note());
-            Row::new([styled(StyleRole::Text, &node.hostname), cpu, memory, disk, note])
+            Row::new([styled(StyleRole::Text, widest.node_label(&node.hostname)), cpu, memory, disk, note])
         },
     );
     let (shown, all) = (nodes.rows.len(), list.nodes.len());
@@ -57,10 +57,11 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     Table { selected: None, ..nodes }.view(frame, &below, model);
 }
 
-/// Makes the columns for a name, three figures and a note.
-fn columns([name, first, second, third]: [&str; 4]) -> [Column; 5] {
-    let [first, second, third] = [first, second, third].map(|heading| Column::new(heading, Fit::Whole));
-    [Column::new(name, Fit::Name), first, second, third, Column::new("", Fit::Rest)]
+/// Makes the columns for a name, three figures and a note, each with the cells that it has in advance.
+fn columns([(name, cells), first, second, third]: [(&str, usize); 4]) -> [Column; 5] {
+    let [first, second, third] =
+        [first, second, third].map(|(heading, cells)| Column::new(heading, Fit::Whole).at_least(cells));
+    [Column::new(name, Fit::Name).sized(cells), first, second, third, Column::new("", Fit::Rest)]
 }
 
 fn summary(model: &Model, screen: &UsageState) -> String {

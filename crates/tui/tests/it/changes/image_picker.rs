@@ -111,7 +111,7 @@ fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
     assert_eq!(said.as_deref(), Some("choose: move to a row, or type an image"));
     type_text(&mut state, "9.9-hotfix");
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("▌9.9-hotfix  as typed"), "{text}");
+    assert!(text.contains("▌9.9-hotfix         as typed"), "{text}");
     press(&mut state, "enter");
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };

@@ -557,6 +557,8 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })));
     press(&mut state, "ctrl-r");
     found(&mut state, GOOD, '1');
+    // The plan compares the build times of what runs now and of its target.
+    found(&mut state, &pinned(WRONG, '9'), '9');
     let effects = press(&mut state, "a");
     assert!(effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })), "{:?}", state.model.notice);
 }

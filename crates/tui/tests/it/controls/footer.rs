@@ -25,13 +25,13 @@ fn the_target_of_a_rollback_is_named_whole_or_not_at_all() {
 }
 
 #[test]
-fn a_footer_has_five_to_seven_keys_and_that_of_a_service_has_image_and_pins() {
+fn a_footer_has_five_to_ten_keys_and_that_of_a_service_has_image_and_pins() {
     for width in [80, 120, 200] {
         let mut state = scenario::night(width, 60);
         press(&mut state, "home");
         for _ in 0..state.fleet.list.rows.len() {
             let keys = footer(&state);
-            assert!((5..=7).contains(&keys.split("  ").count()), "{keys}");
+            assert!((5..=10).contains(&keys.split("  ").count()), "{keys}");
             if state.fleet.row().is_some_and(|row| row.service().is_some()) {
                 assert!(keys.contains("I image  p pins"), "{keys}");
             }

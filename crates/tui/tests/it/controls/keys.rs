@@ -258,7 +258,7 @@ fn a_theme_is_tried_and_taken_back() {
     press(&mut state, "T d a y");
     assert_eq!(state.model.config.theme.name(), "day");
     press(&mut state, "esc");
-    assert_eq!(state.model.config.theme.name(), "ansi16");
+    assert_eq!(state.model.config.theme.name(), "terminal");
     press(&mut state, "T d a y enter");
     assert_eq!((state.model.config.theme.name(), state.modal.is_none()), ("day", true));
 }

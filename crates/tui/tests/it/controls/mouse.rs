@@ -90,9 +90,16 @@ fn the_line_of_nodes_opens_them() {
     let mut state = night(120);
     click(&mut state, "● mgr-2");
     assert_eq!(state.fleet.pane, FocusedPane::Nodes);
-    let mut state = night(120);
-    click(&mut state, "staging");
-    assert_eq!(state.fleet.pane, FocusedPane::Clusters);
+}
+
+#[test]
+fn a_click_shows_a_cluster_from_the_header_and_from_the_list() {
+    for (width, keys) in [(80, ""), (120, ""), (120, "h")] {
+        let mut state = night(width);
+        press(&mut state, keys);
+        click(&mut state, "staging");
+        assert!(state.model.cluster().name == "staging" && state.screens.is_empty(), "{width} {keys}");
+    }
 }
 
 #[test]

@@ -95,7 +95,8 @@ fn a_key_waits_only_for_the_rows_that_it_shows() {
     assert_eq!(built(&state), before, "the news are about the end of the list");
     assert!(is_behind(&state));
     press(&mut state, "G");
-    let mut shown = state.fleet.list.rows[state.fleet.top..].iter().filter_map(FleetRow::service);
+    let mut shown =
+        state.fleet.list.rows.iter().rev().take(usize::from(state.model.size.height) / 3).filter_map(FleetRow::service);
     assert!(shown.all(|row| row.image == "r.example/app:2"), "nothing on the screen is old");
 }
 

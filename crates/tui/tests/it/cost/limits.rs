@@ -90,5 +90,5 @@ fn fifty_clusters_leave_room_for_the_nodes() {
     assert!(screen.contains("cluster-0") && screen.contains(" more") && screen.contains("mgr-3"), "{screen}");
     press(&mut state, "shift-tab G");
     let screen = shown(&state);
-    assert!(screen.contains("cluster-49") && screen.contains("mgr-3"), "{screen}");
+    assert!(screen.contains("▌  cluster-49") && screen.contains("├ Nodes"), "{screen}");
 }

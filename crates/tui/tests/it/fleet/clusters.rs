@@ -64,7 +64,7 @@ fn next_trouble_moves_to_a_cluster_that_needs_attention() {
         press(&mut state, keys);
         assert_eq!((chosen(&state).as_str(), &state.model.notice), ("edge", &None), "{keys}");
     }
-    assert_eq!(name(&state), "prod", "enter opens it");
+    assert_eq!(name(&state), "edge", "the screen follows the cursor");
 }
 
 #[test]
@@ -106,12 +106,13 @@ fn a_service_of_another_cluster_is_found_and_its_trouble_is_on_every_screen() {
     );
     press(&mut state, "esc esc shift-tab up enter h");
     assert_eq!(name(&state), "prod");
-    assert!(lines_of(&state).iter().any(|line| line.starts_with("│ edge ") && line.contains("✖ 1")));
+    assert!(lines_of(&state).iter().any(|line| line.starts_with("│ 2 edge ") && line.contains("✖ 1")));
 }
 
 #[test]
 fn the_history_opened_from_the_pane_is_that_of_the_chosen_cluster() {
     let mut state = two_and_a_context();
+    state.model.are_lists_hidden = true;
     press(&mut state, "shift-tab down h");
     assert!(matches!(state.screens.last(), Some(OpenScreen::History(_))));
     assert_eq!(name(&state), "edge");

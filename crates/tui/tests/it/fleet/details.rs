@@ -99,7 +99,6 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
     };
     let crashed = |one: One, seconds| one.task("mgr-1", TaskState::Failed, seconds, "task: non-zero exit (3)");
     let looping = || [200, 130, 60].into_iter().fold(one("loops", 1), crashed).up("mgr-1", 5);
-    // Many services in trouble have one line each.
     for (more, row) in [(0, "loops"), (0, "off"), (30, "loops")] {
         let down = |at| {
             One::new(&format!("mail-{at}"), "r.example/app:2", 1).task("mgr-1", TaskState::Rejected, 9, "No such image")
@@ -109,9 +108,8 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
         state.fleet.cursor = Some(FleetRowId::Service(format!("{row}-id").into()));
         press(&mut state, "down up");
         let lines = lines_of(&state);
-        // In a crowded list, the explanation takes the place of the mark.
-        let wanted = if more == 0 { "  paused" } else { "exit 3" };
-        assert!(lines.iter().any(|line| line.contains(row) && line.contains(wanted)), "{lines:#?}");
+        let is_said = |pair: &[String]| pair[0].contains(&format!(" {row} ")) && pair[1].contains("  update paused");
+        assert!(lines.windows(2).any(is_said), "{lines:#?}");
         press(&mut state, "enter");
         assert!(text(&state).contains("rollout  update paused"), "{}", text(&state));
     }

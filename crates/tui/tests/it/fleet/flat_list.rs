@@ -116,15 +116,15 @@ fn a_paused_update_whose_tasks_keep_crashing_is_said_to_crash() {
 }
 
 #[test]
-fn much_trouble_has_one_line_each_with_its_cause() {
+fn in_much_trouble_each_row_keeps_the_line_with_its_cause() {
     let mut state = night(80, 24);
     let names = (10..28).map(|at| format!("mail-{at}"));
     let failed = |name: String| One::new(&name, "r.example/app:2", 1).task("stg-1", TaskState::Rejected, 9, MISSING);
     see(&mut state, "staging", NOW, seen(names.map(failed).collect(), vec![node("stg-1", Role::Manager)], Vec::new()));
     press(&mut state, "f home");
     let lines = lines_of(&state);
-    let rows = lines.iter().filter(|line| line.contains("mail-") && line.contains("No such image")).count();
-    assert_eq!(rows, table_of(&state).len() - 2, "{lines:#?}");
+    let rows = lines.windows(2).filter(|pair| pair[0].contains("mail-") && pair[1].contains("No such image")).count();
+    assert_eq!(rows, (table_of(&state).len() - 2) / 2, "{lines:#?}");
     assert!(lines.iter().any(|line| line.contains("unhealthy below")), "{lines:#?}");
 }
 
@@ -217,9 +217,9 @@ fn a_cluster_that_does_not_answer_comes_first_and_its_rows_are_said_to_be_old() 
     let lines = lines_of(&state);
     let place =
         |text: &str| lines.iter().position(|line| line.contains(text)).unwrap_or_else(|| panic!("{text} {lines:#?}"));
-    assert!(place("staging cluster  no answer for 3m · connection refused") < place("storefront n1"));
+    assert!(place("staging cluster  no answer for 3m, so this is old · connection refused") < place("storefront n1"));
     assert!(
-        lines[place("? mail")].contains(" failing ") && lines[place("mail")].contains("staging (old)"),
+        lines[place("? mail")].contains(" failing ") && lines[place("mail") + 1].contains("last known · "),
         "{lines:#?}"
     );
     assert!(place("queue") < place("mail"), "what is known now comes before what is old");

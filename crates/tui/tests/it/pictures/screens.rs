@@ -316,8 +316,8 @@ fn a_cluster_with_an_accent_has_a_badge() {
     state.model.config.settings = pinnace_tui::config::load(&texts).0.settings;
     press(&mut state, "h");
     let buffer = draw(&state);
-    assert!(lines(&buffer)[0].starts_with("  PRODUCTION prod-eu "), "{}", lines(&buffer)[0]);
-    assert!(buffer[(1, 0)].style().add_modifier.contains(ratatui::style::Modifier::REVERSED), "also without colours");
+    assert!(lines(&buffer)[0].starts_with(" 1: PRODUCTION prod-eu "), "{}", lines(&buffer)[0]);
+    assert!(buffer[(3, 0)].style().add_modifier.contains(ratatui::style::Modifier::REVERSED), "also without colours");
 }
 
 #[test]

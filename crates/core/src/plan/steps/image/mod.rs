@@ -218,7 +218,7 @@ impl Describe for ImageStep {
         let new = PartChange::join(self.rewrite.iter().flat_map(|rewrite| rewrite.beside_image()));
         match self.restored_parts() {
             None if !new.is_empty() => Values { from, to: format!("{to} with the new {new}") },
-            Some(parts) => Values { from, to: format!("{to} with the earlier {}", clean(&parts)) },
+            Some(parts) => Values { from, to: format!("{to}, restoring {}", clean(&parts)) },
             None => Values { from, to },
         }
     }

@@ -116,7 +116,7 @@ impl TaskForecast {
     }
 
     /// Returns whether the task, or its successor, has to run in its new place before the step is done.
-    pub(crate) fn has_to_move(&self) -> bool {
+    pub fn has_to_move(&self) -> bool {
         matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Starts) && !self.was_failing
     }
 }
@@ -144,7 +144,7 @@ impl TaskForecast {
             TaskFate::MayStrand => ("may be stranded", true),
             TaskFate::Moves if self.returns_with.is_some() => ("returns changed", true),
             TaskFate::Moves if self.was_failing => ("keeps failing", false),
-            TaskFate::Moves if self.is_last => ("down meanwhile", true),
+            TaskFate::Moves if self.is_last => ("briefly down", true),
             TaskFate::Moves => ("moves", false),
             TaskFate::Ends => ("ends", false),
             TaskFate::Stays => ("stays", false),
@@ -246,7 +246,7 @@ mod tests {
         let wanted = [
             ("lost", "cron", ""),
             ("stranded", "pg", "no room"),
-            ("down meanwhile", "db", ""),
+            ("briefly down", "db", ""),
             ("moves", "api, web (2 tasks)", ""),
             ("ends", "agent", ""),
         ];

@@ -1,6 +1,6 @@
 //! How far a change is: the last column of each step, and the bar in the title.
 
-use pinnace_core::change::{ChangeAdvance, StepPhase, StepProgress, TaskLine, WHOLE, Wait};
+use pinnace_core::change::{ChangeAdvance, StepPhase, StepProgress, TaskLine, WHOLE, Wait, replaced_tasks};
 use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState};
 use pinnace_core::swarm::TaskState;
 use pinnace_core::text::sanitize::clean;
@@ -133,12 +133,10 @@ fn is_starting(task: &TaskLine) -> bool {
     task.fresh && !task.is_over() && task.state != TaskState::Running.as_str()
 }
 
-/// Draws a dot for each task that a step starts: full if it runs, half while it starts.
+/// Draws a dot for each task that a step starts or moves: full if it runs, half while it starts.
 fn dots(planned: &Step, step: &StepProgress) -> StyledText {
-    let all = usize::try_from(planned.effect.restarts + planned.effect.starts).unwrap_or(usize::MAX);
-    let running = step.tasks.iter().filter(|task| task.fresh && task.state == TaskState::Running.as_str()).count();
-    let kept = usize::try_from(planned.effect.stays).unwrap_or(usize::MAX);
-    let running = running.saturating_sub(kept).min(all);
+    let [running, all] =
+        <[u64; 2]>::from(replaced_tasks(planned, step)).map(|count| usize::try_from(count).unwrap_or(usize::MAX));
     let starting = step.tasks.iter().filter(|task| is_starting(task)).count().min(all - running);
     match all {
         0 => Vec::new(),

@@ -88,8 +88,6 @@ pub(super) struct GroupLayout {
     open: bool,
     /// True if its healthy services are listed too.
     all: bool,
-    /// The most detail lines below a row.
-    lines: usize,
     order: FleetOrder,
 }
 
@@ -236,16 +234,15 @@ impl<'a> GroupMembers<'a> {
         view: &FleetRowsInput<'_>,
         key: &GroupKey,
         least: Urgency,
-        lines: usize,
     ) -> Vec<Arc<ServiceRow>> {
         let mut rows = Vec::new();
         for member in &self.services {
             if member.urgency() <= least || view.is_on(&member.service.id) {
-                rows.push(view.cached_row(key, self.pins.as_ref(), member.service, lines));
+                rows.push(view.cached_row(key, self.pins.as_ref(), member.service));
             }
         }
         for (entry, step) in &self.missing {
-            rows.push(Arc::new(ServiceRow { lines: lines.min(1), ..missing(view, key, entry, step) }));
+            rows.push(Arc::new(missing(view, key, entry, step)));
         }
         rows
     }
@@ -260,7 +257,7 @@ impl<'a> GroupMembers<'a> {
             return rows;
         }
         let least = if layout.all { Urgency::Healthy } else { Urgency::Updating };
-        let mut own = self.service_rows(view, key, least, layout.lines);
+        let mut own = self.service_rows(view, key, least);
         let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.
         own.sort_by_key(|row| {
@@ -312,7 +309,7 @@ impl<'a> ListedGroup<'a> {
         let is_open = || !view.filter.is_empty() || density.well_open || !self.is_healthy() || self.is_kept(view);
         let open = is_lone || fold.map_or_else(is_open, |fold| *fold == Fold::Open);
         let all = is_lone || fold == Some(&Fold::Open) || density.siblings || self.is_healthy();
-        GroupLayout { open, all, lines: density.lines, order: view.order }
+        GroupLayout { open, all, order: view.order }
     }
 
     pub(super) fn rows(&self, view: &FleetRowsInput<'a>, density: Density, rows: &mut Vec<FleetRow>) {
@@ -337,18 +334,12 @@ pub(crate) struct Density {
     pub well_open: bool,
     /// True if healthy services are listed beside those in trouble.
     pub siblings: bool,
-    /// The most detail lines below a row.
-    pub lines: usize,
 }
 
 impl Density {
-    pub(crate) const LEAST: Self = Self { well_open: false, siblings: false, lines: 0 };
-    pub(crate) const ALL: [Self; 4] = [
-        Self { well_open: true, siblings: true, lines: 1 },
-        Self { well_open: false, siblings: true, lines: 1 },
-        Self { well_open: false, siblings: false, lines: 1 },
-        Self::LEAST,
-    ];
+    pub(crate) const LEAST: Self = Self { well_open: false, siblings: false };
+    pub(crate) const ALL: [Self; 3] =
+        [Self { well_open: true, siblings: true }, Self { well_open: false, siblings: true }, Self::LEAST];
 }
 
 /// The time after which all rows are built again: some of them show what is news for a day.
@@ -471,17 +462,12 @@ impl FleetRowsInput<'_> {
         known.or_insert_with(|| Some(drift::of(self.world, group, pins, service)?.due)).clone()
     }
 
-    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service, lines: usize) -> Arc<ServiceRow> {
-        let known = self.cache.borrow().rows.get(&service.id).cloned();
-        let mut row = match known {
-            Some(row) if row.lines == lines.min(row.all_lines()) => return row,
-            Some(row) => row,
-            None => {
-                self.cache.borrow_mut().built += 1;
-                Arc::new(row(self, group, pins, service))
-            }
-        };
-        Arc::make_mut(&mut row).lines = lines.min(row.all_lines());
+    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Arc<ServiceRow> {
+        if let Some(known) = self.cache.borrow().rows.get(&service.id) {
+            return Arc::clone(known);
+        }
+        let row = Arc::new(row(self, group, pins, service));
+        self.cache.borrow_mut().built += 1;
         self.cache.borrow_mut().rows.insert(service.id.clone(), Arc::clone(&row));
         row
     }

@@ -17,7 +17,7 @@ use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, ServiceRow};
 
-/// Builds the row of a service. The layout decides whether it gets a line below it.
+/// Builds the row of a service.
 pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> ServiceRow {
     let world = view.world;
     let summary = Summary::of(world, view.facts, service, view.now);
@@ -71,7 +71,6 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         is_old: is_old(view.world),
         last_change: LastChange::default(),
         note: None,
-        lines: 0,
         cluster: view.flat.map(clean),
     }
 }

@@ -33,6 +33,8 @@ pub struct PinTable {
     pub(super) cluster: ClusterId,
     pub(super) drafts: BTreeMap<GroupKey, EditedPins>,
     pub(super) rows: Vec<PinRow>,
+    /// Set for the table of a refresh.
+    pub(super) is_of_all_groups: bool,
     pub(super) scroll: ListState,
     pub(super) survey: Survey,
     /// What is newer, by the first service of a row.
@@ -51,6 +53,7 @@ impl PinTable {
             cluster,
             drafts: BTreeMap::new(),
             rows: Vec::new(),
+            is_of_all_groups: false,
             scroll: ListState::default(),
             survey: Survey::default(),
             newer: BTreeMap::new(),
@@ -60,12 +63,17 @@ impl PinTable {
         }
     }
 
+    pub(super) fn of_all_groups(cluster: ClusterId) -> Self {
+        Self { is_of_all_groups: true, ..Self::new(cluster, Level::Patch) }
+    }
+
     pub(super) fn row(&self) -> Option<&PinRow> {
         self.rows.get(self.scroll.at)
     }
 
     pub(super) fn panes(&self, model: &Model) -> Panes {
-        model.panes(self.rows.len(), 0)
+        let services = model.clusters[self.cluster].world.services.len();
+        model.panes(if self.is_of_all_groups { services } else { self.rows.len() }, 0)
     }
 
     pub(super) fn shown(&self, model: &Model) -> &[PinRow] {

@@ -5,7 +5,7 @@ use pinnace_core::pins::{PinDoc, PinScope, keys_of};
 use pinnace_core::planner::check::SpannedFinding;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, Service, is_postgres, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
@@ -131,4 +131,10 @@ impl PinRow {
             None => self.members(world).all(|service| placed.finding.services.contains(&service.name)),
         }
     }
+}
+
+/// Returns the stack of which all services are. Its name then stands in the title, and not in each row.
+pub(crate) fn only_stack(world: &World) -> Option<&GroupKey> {
+    let mut groups = world.groups().map(|(group, _)| group);
+    groups.next().filter(|group| group.kind == GroupKind::Stack && groups.next().is_none())
 }

@@ -23,23 +23,20 @@ use pinnace_core::world::World;
 use ratatui::Frame;
 
 use super::PinTable;
-use super::rows::PinRow;
+use super::rows::{PinRow, only_stack};
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
-use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::prompts::TextDialog;
 use crate::screens::pins::text::EditedPins;
-use crate::widgets::image_checks::{Check, CheckedImage};
+use crate::widgets::image_checks::{CHECK, Check, CheckedImage};
 use crate::widgets::pane::{LabelledText, Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols::{self, ShownStatus};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{finding, frame, hint};
-
-/// The index of the column with the newer tags.
-const NEWEST: usize = 5;
+use crate::wrap::width;
 
 /// Where the rows name what is newer.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,19 +44,15 @@ enum NewestPlace {
     Column,
     /// In the cell of the pin, if that is empty.
     EmptyPin,
-    /// Only in the pane, because a tag would be cut for it.
-    Pane,
 }
 
 pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, title: &Title) {
-    let panes = table.panes(model);
-    let mut rows = build(model, table, &panes, NewestPlace::Column);
-    if !rows.shows(NEWEST, &panes, model) {
-        rows = build(model, table, &panes, NewestPlace::EmptyPin);
-    }
-    if rows.cuts(Fit::Tag, &panes, model) {
-        rows = build(model, table, &panes, NewestPlace::Pane);
-    }
+    let (panes, widths) = (table.panes(model), widths(model, table));
+    let has_room = Table::has_room_for(&columns(widths, NewestPlace::Column), model);
+    let newest = if has_room { NewestPlace::Column } else { NewestPlace::EmptyPin };
+    let rows = Table::paged(columns(widths, newest), &panes, table.scroll, table.rows.len(), |at| {
+        row(model, table, &table.rows[at], newest)
+    });
     frame::view(frame, model, &panes, title, &rows, &pane(model, table));
 }
 
@@ -79,16 +72,32 @@ pub(crate) fn counts(table: &PinTable) -> Vec<(StyleRole, String)> {
     parts
 }
 
-fn build(model: &Model, table: &PinTable, panes: &Panes, newest: NewestPlace) -> Table {
-    let columns = [
-        Column::new("  NAME", Fit::Name),
-        Column::new("RUNS", Fit::Tag),
-        Column::new(if newest == NewestPlace::EmptyPin { "PIN (NEWEST)" } else { "PIN" }, Fit::Tag).at_least(1),
-        Column::new("", Fit::Whole),
-        Column::new("CHECK", Fit::Optional),
-        Column::new("NEWEST", Fit::Optional).at_least(usize::from(newest == NewestPlace::Column)),
-    ];
-    Table::paged(columns, panes, table.scroll, table.rows.len(), |at| row(model, table, &table.rows[at], newest))
+/// Returns the widths of the names, of what runs, and of the pins. The rows of a refresh come as registries answer, so it has room
+/// for every service.
+fn widths(model: &Model, table: &PinTable) -> [usize; 3] {
+    let ClusterState { world, widest, .. } = &model.clusters[table.cluster];
+    if table.is_of_all_groups {
+        let name = if only_stack(world).is_some() { widest.member } else { widest.label() };
+        return [2 + name + widest.host_of_instance(), widest.tag, widest.tag];
+    }
+    let name = |row: &PinRow| 2 * row.depth + width(&row.name) + if row.host.is_empty() { 0 } else { 1 + widest.node };
+    let runs = table.rows.iter().flat_map(|row| running(world, row)).map(|tag| width(&tag)).max().unwrap_or(0);
+    let pin =
+        |row: &PinRow| Some(short_beside(row.own_pin(&table.drafts.get(&row.group)?.doc)?, row.members(world).next()));
+    let pins = table.rows.iter().filter_map(pin).map(|pin| width(&pin)).fold(runs + "(1)".len(), usize::max);
+    [2 + table.rows.iter().map(name).max().unwrap_or(0), runs.max("mixed".len()), pins]
+}
+
+fn columns([name, runs, pin]: [usize; 3], newest: NewestPlace) -> [Column; 6] {
+    let has_column = newest == NewestPlace::Column;
+    [
+        Column::new("  NAME", Fit::Name).sized(name),
+        Column::new("RUNS", Fit::Tag).sized(runs),
+        Column::new(if has_column { "PIN" } else { "PIN (NEWEST)" }, Fit::Tag).sized(pin.max("PIN (NEWEST)".len())),
+        Column::new("", Fit::Whole).sized(1),
+        Column::new("CHECK", if has_column { Fit::Whole } else { Fit::Optional }).sized(CHECK),
+        Column::new("NEWEST", Fit::Rest).sized(if has_column { pin } else { 0 }),
+    ]
 }
 
 fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Row {
@@ -98,7 +107,10 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
     name.extend(
         ShownStatus::of(world, worst.unwrap_or(HealthState::Missing.into())).before(StyleRole::Text, &row.name),
     );
-    name.extend((!row.host.is_empty()).then(|| (StyleRole::Dim, format!(" {}", row.host))));
+    name.extend(
+        (!row.host.is_empty())
+            .then(|| (StyleRole::Dim, format!(" {}", model.clusters[table.cluster].widest.node_label(&row.host)))),
+    );
     let runs = match &running(world, row)[..] {
         [tag] => styled(StyleRole::Text, tag),
         _ => styled(StyleRole::Dim, "mixed"),

@@ -1,0 +1,68 @@
+//! The page of a node: its tasks, and below them whether its machine can be stopped.
+
+use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::world::World;
+use ratatui::Frame;
+
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::Model;
+use crate::model::nodes::{self, WatchedNode};
+use crate::motion::ListState;
+use crate::widgets::pane::{LabelledText, Pane, Title};
+use crate::widgets::table::{Column, Fit, Table};
+use crate::widgets::{frame, node_summary, task_table};
+
+pub(crate) fn panes(model: &Model) -> Panes {
+    model.halves(usize::MAX)
+}
+
+/// Draws the page. Without `scroll`, the cursor is elsewhere; `lead` comes before the facts about the node.
+pub(crate) fn view(
+    frame: &mut Frame<'_>,
+    model: &Model,
+    watched: &WatchedNode,
+    scroll: Option<ListState>,
+    lead: Vec<LabelledText>,
+) {
+    let (cluster, panes) = (&model.clusters[watched.cluster], panes(model));
+    let world = &cluster.world;
+    let tasks = nodes::watched_tasks(world, watched);
+    let columns = task_table::columns(
+        Column::new("TASK", Fit::Name).sized(cluster.widest.label() + ".10".len()),
+        0,
+        Column::new("IMAGE", Fit::Optional).sized(cluster.widest.tag + "@1234".len()),
+    );
+    let mut table = Table::paged(columns, &panes, scroll.unwrap_or_default(), tasks.len(), |at| {
+        task_table::row(model, world, tasks[at], &name(world, tasks[at]), "")
+    });
+    table.selected = table.selected.filter(|_| scroll.is_some());
+    if tasks.is_empty() {
+        table = Table::empty(StyleRole::Dim, why_empty(world, watched));
+    }
+    let mut pane = Pane::new(model, Title::default());
+    pane.facts(&lead.into_iter().chain(node_summary::lines(model, watched)).collect::<Vec<_>>());
+    frame::view(frame, model, &panes, &Title::new(format!("Node {}", clean(&watched.name))), &table, &pane);
+}
+
+fn why_empty(world: &World, watched: &WatchedNode) -> &'static str {
+    match world.nodes.get(&watched.node) {
+        Some(node) if node.state == NodeState::Ready => match world.tasks_on_node(&watched.node, watched.opened) {
+            Some(_) => "no tasks",
+            None => "no task of it is known",
+        },
+        _ => "no task is known; its containers may still run",
+    }
+}
+
+fn name(world: &World, task: &Task) -> String {
+    let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+    clean(&match world.services.get(task.service.as_str()) {
+        // The names of instances differ in their middle, which would be cut.
+        Some(service) if GroupKey::of(service).kind == GroupKind::Database => {
+            format!("{} {}{slot}", GroupKey::of(service).name, member_of(service))
+        }
+        _ => format!("{}{slot}", world.service_name(task)),
+    })
+}
