@@ -165,7 +165,9 @@ impl<'a> Chooser<'a> {
             }
             alike.iter().map(|other| (*other, RolledBack::of(world, &GroupKey::of(other), other))).collect()
         });
-        if let Some((other, how)) = reversals.iter().find_map(|(other, back)| Some((other, offer.reversal(back)?))) {
+        if let Some((other, how)) =
+            reversals.iter().find_map(|(other, back)| Some((other, offer.reversal(back, self.facts)?)))
+        {
             return Some(format!("in {}, {} {how}", other.name, offer.name()));
         }
 

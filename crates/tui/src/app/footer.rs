@@ -142,10 +142,7 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
 
     let room = usize::from(state.model.size.width) + GAP - MARGIN;
     let fits = |keys: &[FooterKey]| keys.iter().chain(&last).map(|key| key.cells() + GAP).sum::<usize>() <= room;
-    while !fits(&keys) && keys.len() + last.len() > MAIN_KEYS {
-        keys.pop();
-    }
-    if !fits(&keys) {
+    if !fits(&keys[..keys.len().min(MAIN_KEYS - last.len())]) {
         for key in &mut keys {
             key.object.clear();
         }

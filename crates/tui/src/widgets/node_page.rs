@@ -60,7 +60,7 @@ fn name(world: &World, task: &Task) -> String {
     let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
     clean(&match world.services.get(task.service.as_str()) {
         // The names of instances differ in their middle, which would be cut.
-        Some(service) if GroupKey::of(service).kind == GroupKind::Database => {
+        Some(service) if GroupKey::of(service).kind == GroupKind::Database && member_of(service) != service.name => {
             format!("{} {}{slot}", GroupKey::of(service).name, member_of(service))
         }
         _ => format!("{}{slot}", world.service_name(task)),

@@ -23,7 +23,7 @@ pub(crate) fn columns(first: Column, node: usize, image: Column) -> Vec<Column> 
         Column::new("NODE", Fit::Name).sized(node),
         image,
         Column::new("SINCE", Fit::Whole).right().at_least(1),
-        Column::new("ERROR", Fit::Rest).at_least(20),
+        Column::new("ERROR", Fit::Rest).at_least("exit 137".len()),
     ]
 }
 

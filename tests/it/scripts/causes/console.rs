@@ -70,11 +70,9 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
             .skip(1)
             .filter_map(|(line, y)| Some((line[..line.find("up-again")?].chars().count(), y)));
         let (x, y) = places.next().unwrap();
-        assert_eq!(
-            desk.buffer()[(u16::try_from(x).unwrap(), y)].fg,
-            ratatui::style::Color::Indexed(221),
-            "amber on the selection"
-        );
+        let cell = &desk.buffer()[(u16::try_from(x).unwrap(), y)];
+        let amber = if cell.bg == ratatui::style::Color::Reset { 136 } else { 221 };
+        assert_eq!(cell.fg, ratatui::style::Color::Indexed(amber));
     }
 }
 

@@ -121,11 +121,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         desk.pass(30_000, |_| {}).await;
         desk.press(key);
         desk.wait("the plan", 30, |text| text.contains("preview")).await;
-        assert!(
-            desk.text().contains("pin of a") && desk.text().contains("replaced by another tool"),
-            "{}",
-            desk.text()
-        );
+        assert!(desk.text().contains("pin of a") && desk.text().contains("by another tool, seen"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(image_of(&swarm, "shop_a").await, if key == "=" { two } else { one });

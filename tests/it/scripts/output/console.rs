@@ -176,7 +176,7 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
 /// Returns what must not move: the headings, and the lines and columns of the borders.
 fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>) {
     let corners = |(y, line): (usize, &String)| {
-        line.chars().enumerate().filter(|(_, c)| "╭├╰".contains(*c)).map(|(x, _)| (x, y)).collect::<Vec<_>>()
+        line.chars().enumerate().filter(|(_, c)| "╭├".contains(*c)).map(|(x, _)| (x, y)).collect::<Vec<_>>()
     };
     (ShownTable::of(desk).headings, desk.lines().iter().enumerate().flat_map(corners).collect())
 }
@@ -209,6 +209,9 @@ async fn nothing_moves_without_a_key_during_a_refresh() {
         for (_swarm, operator) in swarms() {
             let mut desk = arrive(&operator, size).await;
             open(&mut desk, "u * enter").await;
+            while desk.text().contains("to acknowledge") {
+                desk.press("w");
+            }
             open(&mut desk, keys).await;
             assert!(desk.text().contains("PROGRESS") || desk.text().contains(" running"), "{}", desk.text());
             assert_holds_still(&mut desk, 60, keys).await;

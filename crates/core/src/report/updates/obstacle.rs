@@ -53,7 +53,7 @@ impl Outdated {
 
     fn obstacle(&self, subject: Subject<'_>, offer: &Offer, build: Option<&Build>) -> Option<(Obstacle, String)> {
         let Subject { service, rolled_back, world, facts, .. } = subject;
-        if let Some(reversal) = offer.reversal(rolled_back) {
+        if let Some(reversal) = offer.reversal(rolled_back, facts) {
             return Some((Obstacle::WentBack, reversal.to_owned()));
         }
         let known = facts.image(&offer.image).known();
@@ -80,10 +80,11 @@ impl Outdated {
 
 impl Offer {
     /// Says how it went back in a service, if it did.
-    pub(crate) fn reversal(&self, rolled_back: &RolledBack) -> Option<&'static str> {
+    pub(crate) fn reversal(&self, rolled_back: &RolledBack, facts: &Facts) -> Option<&'static str> {
         let id = self.digest.as_ref().filter(|_| self.is_local).map(Digest::as_str);
         let image = ImageRef::parse(id.unwrap_or(&self.image)).ok()?;
-        Some(rolled_back.find(&image, self.digest.as_ref().filter(|_| !self.is_local))?.describe())
+        let digest = self.digest.as_ref().or_else(|| facts.head(&self.image).known());
+        Some(rolled_back.find(&image, digest.filter(|_| !self.is_local))?.describe())
     }
 
     /// Returns what a sentence calls it.

@@ -115,7 +115,7 @@ fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column>
         optional("10.25".len()),
         optional("1023 MiB".len()),
         optional(Badge::BaseOld.label().len()),
-        "12m ago: image, DATABASE_URL".len(),
+        "12m ago: image, DB_URL".len(),
     ];
     let column = |((heading, fit, order), cells): ((&str, Fit, Option<FleetOrder>), usize)| {
         let is_sorted = order == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
