@@ -58,7 +58,10 @@ fn is_on_screen(state: &State, id: &ChangeKey) -> bool {
 /// Reports the end of a change that is not on the screen.
 fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
     if !is_on_screen(state, id) {
-        state.model.say(Severity::Info, format!("the change of {group} ended: {}", clean(text)), "");
+        // Another change of the group may be on the screen.
+        let own = state.model.clusters.iter().find_map(|(_, cluster)| find(&cluster.local_changes, id));
+        let title = own.map(|change| change.plan.short_title()).unwrap_or_default();
+        state.model.say(Severity::Info, format!("the change of {group} ended: {}", clean(text)), title);
     }
 }
 

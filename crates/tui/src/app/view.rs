@@ -23,8 +23,10 @@ use crate::wrap::wrapped;
 pub fn view(frame: &mut Frame<'_>, state: &State) {
     let (all, model) = (frame.area(), &state.model);
     let screen = model.theme().style(StyleRole::Screen);
-    for cell in &mut frame.buffer_mut().content {
-        cell.set_style(screen);
+    if screen != Style::default() {
+        for cell in &mut frame.buffer_mut().content {
+            cell.set_style(screen);
+        }
     }
     if !model.size.is_enough() {
         return too_small(frame, all, model.theme());

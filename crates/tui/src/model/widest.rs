@@ -11,11 +11,11 @@ use crate::distinct::SharedEnds;
 use crate::wrap::width;
 
 /// The cells that a longer tag finds free: `1.9` becomes `1.10`.
-const HEADROOM: usize = 2;
+pub(crate) const HEADROOM: usize = 2;
 /// The longest host name that keeps the prefix which all nodes share.
 const SHORT_HOST: usize = 14;
 /// The fold and the sign before a name.
-pub(crate) const SIGNS: usize = 4;
+const SIGNS: usize = 4;
 
 /// Widths in cells. Those of services only grow, so that no column goes back and forth with deploys.
 #[derive(Clone, Debug, Default)]

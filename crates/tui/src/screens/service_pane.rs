@@ -86,10 +86,13 @@ impl ServiceFacts {
     fn of(model: &Model, screen: &dyn Screen, cluster: &ClusterState, service: &Service) -> Self {
         let found = diagnosis(cluster, service);
         let mut evidence = reported(model, cluster, service, &found);
+        let mut unmeasured = usage::unmeasured(model, &cluster.world, service);
         evidence.extend(usage::measured(model, &cluster.world, service));
+        // Without figures that it goes on from, it comes last.
+        evidence.extend(unmeasured.take_if(|line| line.label.is_empty()));
         evidence.extend(circumstances(model, cluster, service, &found));
         evidence.extend(image(model, cluster, service));
-        evidence.extend(usage::unmeasured(model, &cluster.world, service));
+        evidence.extend(unmeasured);
         let mut conclusion = conclusion(model, screen, &found);
         if let Some(erring) = Erring::of(&cluster.world, service) {
             conclusion.splice(..0, erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));

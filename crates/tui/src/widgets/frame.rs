@@ -9,7 +9,7 @@ use ratatui::widgets::{Block, Borders, Scrollbar, ScrollbarOrientation, Scrollba
 
 use crate::action::Action;
 use crate::config::StyleRole;
-use crate::layout::Panes;
+use crate::layout::{Area as _, Panes};
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw_lines};
 use crate::widgets::pane::{Pane, Title};
@@ -37,7 +37,15 @@ pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &P
 }
 
 pub(crate) fn borders(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, pane_title: &Title) {
-    frame.render_widget(block(model, panes.outer.width, title), panes.outer);
+    // A block visits each of its cells, so only the four edges are drawn.
+    let mut inner = panes.outer;
+    let (top, bottom, left) = (inner.take_top(1), inner.take_bottom(1), inner.take_left(1));
+    let right = Rect { x: inner.right().saturating_sub(1), width: 1, ..inner };
+    let (ends, plain) = (Borders::LEFT | Borders::RIGHT, block(model, 0, &Title::default()));
+    frame.render_widget(block(model, top.width, title).borders(ends | Borders::TOP), top);
+    for (edge, borders) in [(bottom, ends | Borders::BOTTOM), (left, Borders::LEFT), (right, Borders::RIGHT)] {
+        frame.render_widget(plain.clone().borders(borders), edge);
+    }
     if !panes.pane.is_empty() {
         divider(frame, model, panes.outer, panes.table.bottom(), pane_title);
     }

@@ -49,8 +49,9 @@ pub(crate) fn unmeasured(model: &Model, world: &World, service: &Service) -> Opt
     let tasks = || world.running_tasks(&service.id);
     let task = tasks().find(|task| world.task_usage(task).is_none()).filter(|_| is_measuring(world, service))?;
     let why = clean(&world.why_unmeasured(task, model.config.settings.node_host.is_some()));
-    let lead = if tasks().any(|task| world.task_usage(task).is_some()) { "some tasks are not" } else { "not" };
-    Some(LabelledText::new("usage", StyleRole::Dim, format!("{lead} measured: {why}")))
+    let has_figures = tasks().any(|task| world.task_usage(task).is_some());
+    let (label, lead) = if has_figures { ("", "some tasks are not") } else { ("usage", "not") };
+    Some(LabelledText::new(label, StyleRole::Dim, format!("{lead} measured: {why}")))
 }
 
 fn busiest(

@@ -42,6 +42,21 @@ async fn a_key_ends_the_watch_and_the_waiting_plan_follows() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn from_the_watch_on_the_plan_always_has_one_way_to_go_on() {
+    let operator = shop("").at("node-1");
+    let mut desk = second_fix(&operator, "api").await;
+    desk.wait("the key", 90, |text| text.contains(OFFER)).await;
+    let mut without_key = 0;
+    for _ in 0..120 {
+        let text = desk.text();
+        without_key += usize::from(!text.contains(OFFER) && !text.contains("a apply"));
+        assert!(without_key <= 1 && !text.contains("Wait for it"), "{text}");
+        desk.idle(1).await;
+    }
+    assert!(!desk.text().contains(OFFER), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_change_says_how_long_it_watched_and_no_plan_follows_out_of_sight() {
     let operator = shop("").at("node-1");
     let mut desk = second_fix(&operator, "api").await;

@@ -276,7 +276,9 @@ async fn the_lists_take_the_cursor_and_a_digit_shows_a_cluster() {
     open(&mut desk, "1").await;
     assert!(desk.text().starts_with(" [prod]") && !desk.text().contains("checkout-api"), "{}", desk.text());
 
-    for (word, shown) in [("yaml", "[settings]"), ("ctx", "│▌1 prod")] {
+    for (word, shown) in
+        [("yaml", "[settings]"), ("ctx", "│▌1 prod"), ("ctx edge", "checkout-api"), ("ns", "│▌▾ commerce-prod")]
+    {
         desk.key_in(&format!(":{word}\n"));
         assert!(desk.text().contains(shown), "{word}:\n{}", desk.text());
     }

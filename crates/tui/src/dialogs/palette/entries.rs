@@ -12,7 +12,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
 use crate::action::{Action, is_command};
-use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
+use crate::dialogs::palette::{NAMESPACE, Palette, PaletteEntry, PaletteTarget};
 use crate::model::Model;
 use crate::model::badges::{Badge, badges};
 use crate::model::clusters::{ClusterId, ClusterState};
@@ -26,7 +26,12 @@ pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
     if model.clusters.count() > 1 {
         entries.extend(here.into_iter().map(|entry| found_by_cluster(entry, one)));
         let target = PaletteTarget::Cluster;
-        entries.extend(model.clusters.iter().map(|(id, one)| PaletteEntry::new(target(id), clean(one.title()))));
+        entries.extend(
+            model
+                .clusters
+                .iter()
+                .map(|(id, one)| PaletteEntry::new(target(id), clean(one.title())).also(&["ctx context"])),
+        );
     } else {
         entries.extend(here);
     }
@@ -63,7 +68,7 @@ fn elsewhere((id, one): (ClusterId, &ClusterState)) -> Vec<PaletteEntry> {
 /// Lists the groups of several services.
 fn groups(world: &World) -> impl Iterator<Item = PaletteEntry> {
     let groups = world.groups().map(|(group, _)| group).filter(|group| group.kind != GroupKind::Service);
-    groups.map(|group| PaletteEntry::new(PaletteTarget::Group(group.clone()), clean(&group.name)))
+    groups.map(|group| PaletteEntry::new(PaletteTarget::Group(group.clone()), clean(&group.name)).also(&NAMESPACE))
 }
 
 fn node(node: &Node) -> PaletteEntry {

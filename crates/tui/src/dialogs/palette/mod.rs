@@ -30,6 +30,9 @@ pub(crate) fn list_area(body: Rect) -> Rect {
     area
 }
 
+/// What k9s calls a group.
+pub(crate) const NAMESPACE: [&str; 2] = ["ns", "namespace"];
+
 /// The most entries that are listed; more typed letters find the others.
 const MOST: usize = 100;
 
@@ -227,6 +230,9 @@ enum MatchedBy {
 /// Returns how well an entry matches a text in lower case; `None` if it does not.
 fn rank(entry: &PaletteEntry, typed: &str, (letters, words): (&mut Fuzzy, &mut Fuzzy)) -> Option<(MatchedBy, u32)> {
     let action = if let PaletteTarget::Action(action) = entry.target { Some(action) } else { None };
+    if matches!(entry.target, PaletteTarget::Group(_)) && NAMESPACE.contains(&typed) {
+        return Some((MatchedBy::Synonym, 0));
+    }
     let others =
         action.into_iter().flat_map(|action| iter::once(action.name()).chain(synonyms(action).iter().copied()));
     let synonym = others.filter(|name| name.starts_with(typed)).min_by_key(|name| name.len());
@@ -267,7 +273,7 @@ pub(crate) const fn synonyms(action: Action) -> &'static [&'static str] {
         Action::Timeline => &["events"],
         Action::Usage => &["top", "pulse"],
         Action::ThemePicker => &["skin"],
-        Action::Filter => &["where", "find", "ns", "namespace"],
+        Action::Filter => &["where", "find"],
         Action::Redeploy => &["restart"],
         Action::Rollback => &["undo", "revert"],
         Action::PickImage => &["update", "image"],

@@ -73,9 +73,18 @@ impl<'a> PlanPane<'a> {
     }
 
     fn add_findings(&mut self, model: &Model, screen: &PlanState, is_wanted: impl Fn(&Finding) -> bool) {
+        // The status says how this plan gets its turn.
+        let has_turn =
+            screen.follows.is_some() || screen.waits_for_journal(model) || screen.watched_change(model).is_ok();
+        let mut infos = Vec::new();
         for (nth, state) in screen.each().enumerate() {
             let plan = &state.shown.plan;
             for (at, finding) in plan.decisive_findings().enumerate().filter(|(_, finding)| is_wanted(finding)) {
+                let is_repeated = infos.contains(&(state.cluster, finding));
+                if is_repeated || (has_turn && finding.is(Code::ChangeUnfinished)) {
+                    continue;
+                }
+                infos.extend((finding.severity == Severity::Info).then_some((state.cluster, finding)));
                 let mut shown = finding.clone();
                 if !screen.has_others() && plan.implies_subject(finding) {
                     shown.subject.clear();

@@ -23,6 +23,9 @@ pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, 
     if screen.follows.is_some() {
         return Some((StyleRole::Waiting, "Ending the watch; this plan follows …".to_owned()));
     }
+    if screen.waits_for_journal(model) {
+        return Some((StyleRole::Dim, "The change before it has ended; planning again …".to_owned()));
+    }
     if screen.watched_change(model).is_ok() {
         let text = format!(
             "The change before it is only being watched: {} ends that, and applies this.",

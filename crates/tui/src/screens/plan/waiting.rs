@@ -40,6 +40,15 @@ impl PlanState {
         plan
     }
 
+    /// Returns whether the plan waits only for a change of this console that has ended, which the journal does not show yet.
+    pub(super) fn waits_for_journal(&self, model: &Model) -> bool {
+        let cluster = &model.clusters[self.cluster];
+        let open = cluster.world.history(self.goal.group()).unfinished();
+        let own = open.and_then(|entry| find(&cluster.local_changes, &ChangeKey::Change(entry.ticket.change.clone())));
+        let has_ended = own.and_then(|own| own.progress.ended.as_ref()).is_some_and(|(state, _)| state.is_terminal());
+        has_ended && self.only_waits()
+    }
+
     /// Returns the change whose watch can be ended for this plan.
     pub(super) fn watched_change<'a>(&self, model: &'a Model) -> Result<&'a ChangeId, Unavailable> {
         let mut local = model.clusters[self.cluster].local_changes.iter();

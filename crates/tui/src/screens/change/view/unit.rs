@@ -187,6 +187,7 @@ impl ChangeView<'_> {
     /// Builds the line of a task, marked by whether it is what the step leads to, in either direction.
     fn task(&self, task: &TaskLine, marks: TaskWords) -> Line<'static> {
         let mut pen = self.pen();
+        let widest = &self.model.clusters[self.screen.cluster].widest;
         let slot = task.slot.map(|slot| format!("slot {slot}")).unwrap_or_default();
         let service = clean(&task.service);
         let text = if task.fresh { StyleRole::Text } else { StyleRole::Dim };
@@ -195,9 +196,11 @@ impl ChangeView<'_> {
         if service.is_empty() {
             pen.column(StyleRole::Dim, &slot, 9);
         } else {
-            pen.column(StyleRole::Text, &middle(&service, 24), 25);
+            // The other columns need 46 cells.
+            let cells = widest.name.min(self.room.saturating_sub(46).max(24));
+            pen.column(StyleRole::Text, &middle(&service, cells), cells + 1);
         }
-        pen.column(text, &clean(task.word()), 11).column(text, &middle(&clean(&task.node), 16), 17);
+        pen.column(text, &clean(task.word()), 11).column(text, &middle(&widest.node_label(&task.node), 16), 17);
         let span = task.since.map(|at| age(self.model.now.since(at)));
         let since = span.map(|span| if task.is_over() { format!("{span} ago") } else { format!("for {span}") });
         let since = since.unwrap_or_default();

@@ -14,7 +14,7 @@ use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{self, PinDoc};
 use pinnace_core::plan::Step;
 use pinnace_core::report::incidents::incidents;
-use pinnace_core::report::summary::{LastChange, Status};
+use pinnace_core::report::summary::{Condition, LastChange, Status};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, is_postgres};
 use pinnace_core::text::sanitize::clean;
@@ -261,8 +261,9 @@ impl<'a> GroupMembers<'a> {
         let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.
         own.sort_by_key(|row| {
-            let is_news =
-                row.state == HealthState::Updating || row.waits_for_operator() || row.summary.explanation.is_some();
+            // An update that goes well moves no row.
+            let is_explained = row.summary.explanation.is_some() && row.summary.status.condition != Condition::Changing;
+            let is_news = row.waits_for_operator() || is_explained;
             (!row.is_root, row.loss, !row.has_own_errors, !is_news)
         });
         if view.order != FleetOrder::Trouble {

@@ -28,6 +28,7 @@ use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
+use crate::model::widest::HEADROOM;
 use crate::prompts::TextDialog;
 use crate::screens::pins::text::EditedPins;
 use crate::widgets::image_checks::{CHECK, Check, CheckedImage};
@@ -78,13 +79,13 @@ fn widths(model: &Model, table: &PinTable) -> [usize; 3] {
     let ClusterState { world, widest, .. } = &model.clusters[table.cluster];
     if table.is_of_all_groups {
         let name = if only_stack(world).is_some() { widest.member } else { widest.label() };
-        return [2 + name + widest.host_of_instance(), widest.tag, widest.tag];
+        return [2 + name + widest.host_of_instance(), widest.tag, widest.tag + "()".len()];
     }
     let name = |row: &PinRow| 2 * row.depth + width(&row.name) + if row.host.is_empty() { 0 } else { 1 + widest.node };
     let runs = table.rows.iter().flat_map(|row| running(world, row)).map(|tag| width(&tag)).max().unwrap_or(0);
     let pin =
         |row: &PinRow| Some(short_beside(row.own_pin(&table.drafts.get(&row.group)?.doc)?, row.members(world).next()));
-    let pins = table.rows.iter().filter_map(pin).map(|pin| width(&pin)).fold(runs + "(1)".len(), usize::max);
+    let pins = table.rows.iter().filter_map(pin).map(|pin| width(&pin)).fold(runs + HEADROOM + "()".len(), usize::max);
     [2 + table.rows.iter().map(name).max().unwrap_or(0), runs.max("mixed".len()), pins]
 }
 
