@@ -22,16 +22,18 @@ const BESIDE_ROW: usize = 20;
 impl Model {
     /// Returns the room for the lists of clusters and nodes; `None` if no width would show them. A log needs the whole width.
     fn lists(&self) -> Option<Lists> {
-        let (mut name, mut beside) = (0, SCREEN);
+        let (mut name, mut line, mut beside) = (0, 0, SCREEN);
         for (_, cluster) in self.clusters.iter() {
             let widest = &cluster.widest;
             let own = if self.clusters.count() > 1 { width(cluster.title()) } else { 0 };
             let row = widest.row_name(false) + widest.task_counts() + widest.tag + BESIDE_ROW;
             name = name.max(widest.node).max(width(cluster.title()));
+            // The state of a single cluster is in the title of its services.
+            line = line.max(widest.node.max(own) + STATE).max(width(cluster.title()) + " x9".len());
             beside = beside.max(widest.name + own + BESIDE_NAME).max(row);
         }
         let is_wanted = !self.are_lists_hidden && self.focus.screen != KeyContext::Logs;
-        let width = to_cells((name + AROUND_NAME + STATE).clamp(LISTS.0, LISTS.1));
+        let width = to_cells((line + AROUND_NAME).clamp(LISTS.0, LISTS.1));
         (is_wanted && name + AROUND_NAME <= LISTS.1).then_some(Lists { width, beside: to_cells(beside) })
     }
 

@@ -19,6 +19,9 @@ const MARGINS: usize = 4;
 /// The cells that tags and the last column keep until names are cut, and that names keep until all are.
 const SHORT: usize = 16;
 
+/// The fewest cells in which the last column says anything.
+const WORD: usize = 8;
+
 /// What becomes of a column when the table is too wide, in the order in which they give way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fit {
@@ -141,7 +144,7 @@ impl Table {
         }
         let rest = with_fit(Fit::Rest).find(|at| widths[*at] > 0);
         if let Some(at) = rest {
-            widths[at] = self.columns[at].least().max(1);
+            widths[at] = self.columns[at].least().max(WORD);
             if total(&widths) > assured && self.columns[at].least == 0 {
                 widths[at] = 0;
             }
@@ -173,7 +176,7 @@ impl Table {
         let column = &self.columns[at];
         let cells = match column.size {
             Some(cells) => cells,
-            None if column.fit == Fit::Rest => 1,
+            None if column.fit == Fit::Rest => WORD,
             None => self.cells_in(at).map(|text| text_width(text)).max().unwrap_or(0),
         };
         if cells == 0 && column.least == 0 { 0 } else { cells.max(column.least()) }
@@ -298,9 +301,9 @@ mod tests {
     #[test]
     fn columns_give_way_in_their_order() {
         for (cells, expected) in [
-            ([10, 5, 10, 10, 10], [10, 5, 10, 10, 4]),
-            ([10, 5, 10, 0, 90], [10, 5, 10, 0, 4]),
-            ([30, 5, 26, 10, 40], [30, 5, 26, 0, 4]),
+            ([10, 5, 10, 10, 10], [10, 5, 10, 10, 8]),
+            ([10, 5, 10, 0, 90], [10, 5, 10, 0, 8]),
+            ([30, 5, 26, 10, 40], [30, 5, 26, 0, 8]),
             ([40, 5, 26, 10, 40], [40, 5, 26, 0, 0]),
             ([50, 5, 26, 10, 40], [50, 5, 17, 0, 0]),
             ([60, 5, 70, 10, 40], [51, 5, 16, 0, 0]),

@@ -396,7 +396,7 @@ impl Facts {
     }
 
     /// Returns the proof that one of these nodes cannot pull an image, if the facts have one.
-    pub fn why_unpullable<'n>(
+    pub(crate) fn why_unpullable<'n>(
         &self,
         reference: &str,
         nodes: impl IntoIterator<Item = &'n Node>,
