@@ -1,7 +1,7 @@
 version: "3.8"
 services:
   web:
-    image: registry.demo.example/shop/web:1.30.2
+    image: registry.demo.example/shop/web:1.29.4
     environment:
       CACHE_SECONDS: 60
     deploy:
