@@ -17,6 +17,11 @@ use super::Connection;
 /// host share it, so a dead one has to be noticed within the time limit of a lookup.
 const PING: Duration = Duration::from_secs(3);
 
+/// The most connections to a host that are kept without a request.
+const IDLE_CONNECTIONS: usize = 16;
+/// The most bytes that a connection reads at a time, and so the longest head of an answer. It keeps a buffer of that size.
+const BUFFER: usize = 64 << 10;
+
 /// A pooled client: HTTP/1.1, or HTTP/2 where the TLS handshake chose it. Clones share its connections.
 ///
 /// The closure hides hyper's types, which the compiler would otherwise walk for each proof that a future is `Send`.
@@ -62,6 +67,8 @@ pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, 
         .timer(TokioTimer::new())
         .pool_timer(TokioTimer::new())
         .pool_idle_timeout(idle)
+        .pool_max_idle_per_host(IDLE_CONNECTIONS)
+        .http1_max_buf_size(BUFFER)
         .http2_keep_alive_interval(PING)
         .http2_keep_alive_timeout(PING)
         .build(BoxedConnector(Arc::new(connect)));

@@ -2,12 +2,15 @@
 //! machine. A console has one for each cluster, and [`Follower`] runs one without a console.
 
 mod follower;
+mod log_turns;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 pub use follower::Follower;
+use futures_util::FutureExt as _;
+use log_turns::LogTurns;
 use pinnace_core::change::ChangeRecord;
 use pinnace_core::history::recording::Recording;
 use pinnace_core::image::registry::{FactQuery, FactUpdate};
@@ -57,6 +60,7 @@ pub struct ClusterWatch {
     /// The tickets whose owners showed no sign of life, each with the version index at which that was observed.
     silent: Arc<Mutex<BTreeMap<String, u64>>>,
     pings: Mutex<Option<JoinHandle<()>>>,
+    log_turns: Arc<LogTurns>,
 }
 
 impl ClusterWatch {
@@ -87,7 +91,7 @@ impl ClusterWatch {
             turn.await;
             tokio::join!(observer, earlier)
         });
-        Self { cluster, handle, tell, attention, swarm, silent, pings: Mutex::default() }
+        Self { cluster, handle, tell, attention, swarm, silent, pings: Mutex::default(), log_turns: Arc::default() }
     }
 
     /// Changes what is polled closely.
@@ -108,8 +112,14 @@ impl ClusterWatch {
         let calls = [records].into_iter().chain(others.into_iter().map(|want| vec![want]));
         for wants in calls.filter(|wants| !wants.is_empty()) {
             let (cluster, tell, swarm) = (self.cluster.clone(), Arc::clone(&self.tell), self.swarm());
+            let log_turns = Arc::clone(&self.log_turns);
             self.handle.spawn(async move {
-                tell(match cluster.answer(&wants, &swarm).await {
+                let answer = cluster.answer(&wants, &swarm).boxed();
+                let answer = match &wants[..] {
+                    [FactQuery::Logs(query)] => log_turns.read(query.tasks.len(), answer).await,
+                    _ => answer.await,
+                };
+                tell(match answer {
                     Ok(Answer::Observed(seen)) => News::Observed(seen),
                     Ok(Answer::Learned(learned)) => {
                         if let Some(seen) = Observation::of_fact(&learned) {
