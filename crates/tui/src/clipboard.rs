@@ -6,8 +6,6 @@ use pinnace_core::text::sanitize;
 use crate::model::Model;
 use crate::msg::Effect;
 
-const SENT: &str = "sent to the terminal's clipboard: ";
-
 /// Sends a text to the clipboard and shows it in a notice.
 pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
     copy_named(model, text, text, "", effects);
@@ -15,17 +13,17 @@ pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
 
 /// Sends a text to the clipboard, and says `what` it is. Anything that a terminal would obey on pasting is left out.
 pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, effects: &mut Vec<Effect>) {
-    model.say(Severity::Info, format!("{SENT}{what}"), hint);
-    model.copy_notice.clone_from(&model.notice);
+    model.say(Severity::Info, format!("sent to the terminal's clipboard: {what}"), hint);
+    model.last_copy = model.notice.clone().map(|notice| (notice, what.to_owned()));
     effects.push(Effect::Copy(sanitize::lines(text)));
 }
 
 /// Adds the file that has the text to the notice of a copy, if that is still shown.
 pub(crate) fn note_file(model: &mut Model, path: &str) {
-    let Some(mut notice) = model.notice.take_if(|notice| model.copy_notice.as_ref() == Some(notice)) else { return };
+    let Some((sent, what)) = model.last_copy.take() else { return };
+    let Some(mut notice) = model.notice.take_if(|notice| *notice == sent) else { return };
     model.messages.pop_back_if(|last| last.text == notice.text);
     // A terminal may drop the text without a word, so the place where it is for certain must not be cut off.
-    let what = notice.text.strip_prefix(SENT).unwrap_or(&notice.text);
-    notice.text = format!("copied, also to {path}: {what}");
+    notice.text = format!("copied, also to {path}: {}", sanitize::clean(&what));
     model.note(notice);
 }

@@ -195,7 +195,7 @@ impl PlanView<'_> {
             }
         }
         for part in step.parts().iter().filter(|part| !(part.is_image() && part.is_taken)) {
-            add(&part.word, part_text(part));
+            add(&part.word, part_text(part, self.detail));
         }
         for change in &entry.changes {
             add(&change.word, Text::from(&change.detail));
@@ -246,13 +246,14 @@ pub(super) fn add_note(document: &mut Document, is_risk: bool, text: &str) {
     }
 }
 
-/// Says what becomes of a part of a rollback, with the option that decides otherwise.
-fn part_text(part: &PlannedPart) -> Text {
+/// Says what becomes of a part of a rollback. The option that decides otherwise is named for one that stays, and in the full plan.
+fn part_text(part: &PlannedPart, shown: Detail) -> Text {
     let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
     let option = |flag: &str| Tone::Quiet.of(format!(" (unless {flag} {})", quoted(&part.name())));
     match (&part.obstacle, part.is_taken) {
         (Some(_), _) => detail + Tone::Warning.of(part.fate()),
-        (None, true) => detail + part.fate() + option("--without"),
+        (None, true) if shown == Detail::Full => detail + part.fate() + option("--without"),
+        (None, true) => detail + part.fate(),
         (None, false) => detail + part.fate() + option("--with"),
     }
 }

@@ -85,7 +85,7 @@ pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
     (clean(word), name)
 }
 
-/// Describes the limits and reservations that differ: `(memory 64 MiB → 1 GiB)`. Empty for any other part.
+/// Describes the limits and reservations that differ: `memory 64 MiB → 1 GiB`. Empty for any other part.
 pub(crate) fn changed_amounts(part: &PartDifference<'_>) -> String {
     let mut amounts = BTreeMap::new();
     for (side, spec) in [part.from, part.to].into_iter().enumerate() {
@@ -96,8 +96,7 @@ pub(crate) fn changed_amounts(part: &PartDifference<'_>) -> String {
         }
     }
     let changed = amounts.into_iter().filter(|(_, [from, to])| from != to);
-    let text = changed.map(|(of, [from, to])| format!("{of} {from} → {to}")).collect::<Vec<_>>().join(", ");
-    if text.is_empty() { text } else { format!("({text})") }
+    changed.map(|(of, [from, to])| format!("{of} {from} → {to}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.

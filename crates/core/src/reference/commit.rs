@@ -5,7 +5,7 @@ use super::release::Release;
 use super::tag::TagScheme;
 
 /// The digits that git shows of a commit.
-pub(crate) const DIGITS: usize = 7;
+pub const DIGITS: usize = 7;
 /// Shorter ids are abbreviations already, and stay as their authors wrote them.
 const SHORTENED_FROM: usize = 12;
 const WHOLE: usize = 40;

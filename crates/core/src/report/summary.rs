@@ -103,14 +103,23 @@ pub struct Explanation {
     pub brief: String,
     /// The same with its circumstances.
     pub full: String,
-    /// Set if it quotes an error, whose message comes last. A sentence of ours begins with what matters.
-    pub is_error: bool,
+    pub kind: ExplanationKind,
     pub at: Option<Time>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExplanationKind {
+    /// It quotes an error, whose message comes last. The others are sentences of ours, which begin with what matters.
+    Error,
+    /// Errors have stopped.
+    Recovery,
+    EngineRollback,
+    Other,
 }
 
 impl Explanation {
     fn sentence(text: String) -> Self {
-        Self { brief: text.clone(), full: text, is_error: false, at: None }
+        Self { brief: text.clone(), full: text, kind: ExplanationKind::Other, at: None }
     }
 
     fn with(self, circumstance: Option<&str>) -> Self {
@@ -124,12 +133,24 @@ impl Explanation {
 impl From<Symptom> for Explanation {
     fn from(symptom: Symptom) -> Self {
         let brief = if symptom.brief.is_empty() { symptom.text.clone() } else { symptom.brief };
-        Self { brief, full: symptom.text, is_error: !symptom.waits, at: symptom.at }
+        let kind = if symptom.waits { ExplanationKind::Other } else { ExplanationKind::Error };
+        Self { brief, full: symptom.text, kind, at: symptom.at }
     }
 }
 
 impl Summary {
     pub fn of(world: &World, facts: &Facts, service: &Service, now: Time) -> Self {
+        Self::with_report(world, facts, service, now, || ServiceReport::of(world, facts, service))
+    }
+
+    /// Like [`Self::of`], for a caller that may have the report of the service already.
+    pub fn with_report<'a>(
+        world: &World,
+        facts: &Facts,
+        service: &Service,
+        now: Time,
+        report: impl FnOnce() -> ServiceReport<'a>,
+    ) -> Self {
         let health = world.health(&service.id);
         let old = OldVersion::of(world, service);
         let serving = old.as_ref().filter(|old| old.serving > 0 && old.new == 0);
@@ -139,7 +160,7 @@ impl Summary {
             desired: health.map_or(0, |health| health.desired),
             image: clean(serving.map_or(service.image(), |old| old.image)),
             old_version: old.map(|old| old.describe(service)),
-            explanation: explain(world, facts, service, now),
+            explanation: explain(world, facts, service, now, report),
         }
     }
 }
@@ -177,12 +198,17 @@ impl<'a> OldVersion<'a> {
     }
 }
 
-fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option<Explanation> {
+fn explain<'a>(
+    world: &World,
+    facts: &Facts,
+    service: &Service,
+    now: Time,
+    report: impl FnOnce() -> ServiceReport<'a>,
+) -> Option<Explanation> {
     let health = world.health(&service.id)?;
     let has_failures = health.state.is_trouble() && world.knows_history(&service.id);
     let is_diagnosed = has_failures || causes(world).roots.contains_key(&service.id);
-    let diagnosis =
-        if is_diagnosed { ServiceReport::of(world, facts, service).into_diagnosis() } else { Diagnosis::default() };
+    let diagnosis = if is_diagnosed { report().into_diagnosis() } else { Diagnosis::default() };
 
     if !diagnosis.victims.is_empty() {
         let prefix = format!("{}_", GroupKey::of(service).name);
@@ -207,12 +233,14 @@ fn explain(world: &World, facts: &Facts, service: &Service, now: Time) -> Option
                 Explanation::sentence(clean(&format!("likely because of {server}"))).with(Some(&clean(error))),
             );
         }
-        return Some(Explanation { brief: clean(error), full: erring.with_origin(error), is_error: true, at: None });
+        let (brief, full) = (clean(error), erring.with_origin(error));
+        return Some(Explanation { brief, full, kind: ExplanationKind::Error, at: None });
     }
     let trouble = world.membership(service).and_then(|member| member.trouble);
+    let recovery = |text| Explanation { kind: ExplanationKind::Recovery, ..Explanation::sentence(text) };
     trouble
-        .or_else(|| describe_recovery(world, service))
         .map(Explanation::sentence)
+        .or_else(|| describe_recovery(world, service).map(recovery))
         .or_else(|| automatic_rollback(service, now))
 }
 
@@ -236,8 +264,10 @@ fn explain_symptom(symptom: Symptom, diagnosis: &Diagnosis, is_looked_up: bool) 
     let first = diagnosis.suspects.first();
     let pull = first.filter(|first| is_looked_up && matches!(first.kind, SuspectKind::Image | SuspectKind::Login));
     match (pull, &diagnosis.last_words) {
-        (Some(pull), _) => Explanation { brief: pull.text.clone(), is_error: false, ..reported.with(Some(&pull.text)) },
-        (None, Some(words)) if reported.is_error => {
+        (Some(pull), _) => {
+            Explanation { brief: pull.text.clone(), kind: ExplanationKind::Other, ..reported.with(Some(&pull.text)) }
+        }
+        (None, Some(words)) if reported.kind == ExplanationKind::Error => {
             Explanation { brief: words.clone(), full: format!("{words} · {}", reported.brief), ..reported }
         }
         _ => reported,
@@ -249,7 +279,7 @@ fn automatic_rollback(service: &Service, now: Time) -> Option<Explanation> {
     let at = update.completed.or(update.started);
     let text = "the engine rolled back automatically".to_owned();
     let is_news = at.is_none_or(|at| now.since(at) < ROLLBACK_IS_NEWS);
-    is_news.then(|| Explanation { at, ..Explanation::sentence(text) })
+    is_news.then(|| Explanation { at, kind: ExplanationKind::EngineRollback, ..Explanation::sentence(text) })
 }
 
 /// The last update of a service's spec, as Docker remembers it.

@@ -156,6 +156,19 @@ mod tests {
     }
 
     #[test]
+    fn a_syntax_error_names_a_character_that_looks_like_another() {
+        for (text, named) in [
+            ("a = 1\nb =\u{a0}\"x\"\n", Some("a no-break space (U+00A0)")),
+            ("b = \u{201c}x\u{201d}\n", Some("a curly quote (U+201C)")),
+            ("a = \"\u{a0}\"\nb = x # \u{a0}\n", None),
+        ] {
+            let mut warnings = Vec::new();
+            SourceText::new("f.toml", text).parse(&mut warnings);
+            assert_eq!(warnings[0].message.split_once("; this line has ").map(|(_, named)| named), named, "{text}");
+        }
+    }
+
+    #[test]
     fn counts_lines_and_columns_from_one_in_characters() {
         let text = SourceText::new("f.toml", "a = 1\n\"ü\" = 2\n");
         let at = text.text.find('2').unwrap();

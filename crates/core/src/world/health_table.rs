@@ -5,7 +5,6 @@ use std::ops::{Bound, RangeInclusive};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::reason::Reason;
 use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::time::Time;
 use crate::timeline::Health;
@@ -32,16 +31,12 @@ pub(super) struct HealthTable {
     pub(super) stuck: Option<Duration>,
 }
 
-fn failed_image(health: &Health) -> Option<&str> {
-    health.error.as_ref().filter(|error| Reason::of(&error.text) == Reason::Pull).map(|error| error.image.as_str())
-}
-
 impl HealthTable {
     pub fn insert(&mut self, id: ServiceId, health: Health) {
         self.remove(&id);
         *self.counts.entry(health.state).or_default() += 1;
         self.up_again += usize::from(health.state == HealthState::Ok && health.is_up_again());
-        if let Some(image) = failed_image(&health) {
+        if let Some(image) = health.failed_image() {
             *self.failed_images.entry(image.to_owned()).or_default() += 1;
         }
         if health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Paused) {
@@ -59,7 +54,7 @@ impl HealthTable {
         if let Some(count) = self.counts.get_mut(&old.state) {
             *count -= 1;
         }
-        if let Some((image, count @ 2..)) = failed_image(&old).and_then(|image| self.failed_images.remove_entry(image))
+        if let Some((image, count @ 2..)) = old.failed_image().and_then(|image| self.failed_images.remove_entry(image))
         {
             self.failed_images.insert(image, count - 1);
         }

@@ -69,8 +69,8 @@ pub struct Model {
     pub mouse: MouseState,
     /// The notice shown in the lower border, until the next key.
     pub notice: Option<Notice>,
-    /// The notice of the last copy to the clipboard.
-    pub(crate) copy_notice: Option<Notice>,
+    /// The notice of the last copy to the clipboard, and what was copied.
+    pub(crate) last_copy: Option<(Notice, String)>,
     /// The notices of this session, oldest first.
     pub messages: VecDeque<Notice>,
     /// The tour; only the demo has one.
@@ -123,7 +123,7 @@ impl Model {
             mouse: MouseState { is_on: config.settings.mouse, ..MouseState::default() },
             config,
             notice: None,
-            copy_notice: None,
+            last_copy: None,
             messages: VecDeque::new(),
             tour: None,
             focus: Focus { screen: KeyContext::Fleet, dialog: None, cluster: ClusterId::default() },

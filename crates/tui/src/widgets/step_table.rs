@@ -22,6 +22,8 @@ use crate::wrap::{left, middle, width, wrapped};
 
 /// The least width of the last column. It keeps the other columns where they are, whatever it says.
 const LAST_COLUMN: usize = 24;
+/// The index of the column FROM.
+const FROM: usize = 2;
 
 /// What a row says about its step besides the difference.
 pub(crate) struct StepStatus {
@@ -30,6 +32,11 @@ pub(crate) struct StepStatus {
 }
 
 impl StepStatus {
+    /// Returns whether the row of a step that has not begun counts the tasks that restart.
+    pub(crate) fn counts_tasks(step: &Step) -> bool {
+        step.impact() != Some(Impact::Down) && step.rolling_note().is_none()
+    }
+
     /// Describes a step that has not begun: its worst risk first, so that a cut never takes it.
     pub(crate) fn planned(plan: &Plan, step: &Step) -> Self {
         let (sign, text) = match (step.action, step.impact()) {
@@ -136,19 +143,29 @@ impl StepTable {
         self.rows[at_line(self.heights(), line)?].0
     }
 
+    /// Returns whether the table has room for the values that are replaced.
+    pub(crate) fn shows_origins(&self, model: &Model) -> bool {
+        let rows = self.rows.iter().map(|(_, row)| row.clone()).collect();
+        Table { columns: self.columns(""), rows, ..Table::default() }.shows(FROM, model)
+    }
+
     /// Makes the table that has the cursor in view; `last` is the heading of its last column.
     pub(crate) fn table(self, panes: &Panes, cursor: StepPlace, last: &str) -> Table {
-        let columns = vec![
+        let columns = self.columns(last);
+        let (top, total) = (self.top(panes, cursor), self.lines());
+        let selected = self.position(cursor);
+        let rows = self.rows.into_iter().map(|(_, row)| row).collect();
+        Table { columns, rows, selected, cut_lines: top, top, total }
+    }
+
+    fn columns(&self, last: &str) -> Vec<Column> {
+        vec![
             Column::new(if self.is_of_nodes { "  NODE" } else { "  SERVICE" }, Fit::Name),
             Column::new("ROLE", Fit::Whole),
             Column::new("FROM", Fit::Optional),
             Column::new("TO", Fit::Tag),
             Column::new(last, Fit::Rest).at_least(LAST_COLUMN),
-        ];
-        let (top, total) = (self.top(panes, cursor), self.lines());
-        let selected = self.position(cursor);
-        let rows = self.rows.into_iter().map(|(_, row)| row).collect();
-        Table { columns, rows, selected, cut_lines: top, top, total }
+        ]
     }
 }
 

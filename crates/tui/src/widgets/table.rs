@@ -29,6 +29,8 @@ pub(crate) enum Fit {
     Optional,
     /// It is the last column: it gets what the others leave, and its texts lose their ends. Without a least width, it is left out.
     Rest,
+    /// Its texts lose their ends, like those of the last column.
+    Text,
     /// Tags are shortened, as [`fitted`] does it.
     Tag,
     /// Names are shortened in the same way.
@@ -69,6 +71,10 @@ impl Column {
     fn least(&self) -> usize {
         width(&self.heading).max(self.least)
     }
+}
+
+fn assured_room(model: &Model) -> usize {
+    usize::from(model.assured_width()).saturating_sub(MARGINS)
 }
 
 fn total(widths: &[usize]) -> usize {
@@ -151,9 +157,9 @@ impl Table {
         }
         let turns: [(&[Fit], usize); 4] = [
             (&[Fit::Tag], SHORT),
-            (&[Fit::Rest], SHORT),
+            (&[Fit::Rest, Fit::Text], SHORT),
             (&[Fit::Name], SHORT),
-            (&[Fit::Tag, Fit::Rest, Fit::Name], 1),
+            (&[Fit::Tag, Fit::Rest, Fit::Text, Fit::Name], 1),
         ];
         for (fits, floor) in turns {
             for _ in assured..total(&widths) {
@@ -192,7 +198,13 @@ impl Table {
     }
 
     fn widths_in(&self, panes: &Panes, model: &Model) -> Vec<usize> {
-        self.widths(panes.room(), usize::from(model.assured_width()).saturating_sub(MARGINS))
+        self.widths(panes.room(), assured_room(model))
+    }
+
+    /// Returns whether the column with this index is shown.
+    pub(crate) fn shows(&self, column: usize, model: &Model) -> bool {
+        let assured = assured_room(model);
+        self.widths(assured, assured)[column] > 0
     }
 
     /// Returns whether each of these sized columns would have all the cells that it wants, without the optional ones.

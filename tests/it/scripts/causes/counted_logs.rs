@@ -172,6 +172,21 @@ async fn the_console_does_not_call_a_useless_rollback_done() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_second_fix_ends_the_watch_of_the_logs() {
+    let incident = Incident::of_failed_orders(FAILED_ORDERS).await;
+    let mut desk = Desk::configured(&incident.swarm.at("node-1").given, (120, 40), "");
+    desk.wait("the error", 10, |text| text.contains("affected paths fail")).await;
+    desk.press("R");
+    desk.wait("the plan", 10, |text| text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
+    desk.press("esc d");
+    desk.wait("the key", 3, |text| text.contains("E end watch, apply")).await;
+    desk.press("E");
+    desk.wait("the second change", 5, |text| text.contains("Redeploy") && text.contains("PROGRESS")).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_row_does_not_say_no_error_above_a_fresh_one() {
     let mut incident = Incident::of(SHOP);
     incident.release_with(

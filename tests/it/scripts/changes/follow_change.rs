@@ -1,6 +1,7 @@
 //! Two consoles on one group: the second one follows a change live, and takes it over when its owner is gone.
 
 use serde_json::Value;
+use swarm_sim::Fault;
 
 use crate::scripts::keys::{DATABASE, Desk};
 use crate::scripts::*;
@@ -114,4 +115,18 @@ async fn a_unit_that_takes_too_long_is_given_up_with_the_terminal() {
     desk.hang_up().await;
     assert!(began.elapsed() < Duration::from_secs(600), "{:?}", began.elapsed());
     assert_eq!(newest(&swarm.at("node-3")).await.1, "detached");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_console_without_terminal_and_engine_ends_within_six_minutes() {
+    for fault in [Fault::DaemonGone, Fault::Stall { path: "/".to_owned() }] {
+        let swarm = Swarm::start();
+        let operator = swarm.at("node-1");
+        let mut desk = Desk::open(&operator, (120, 40));
+        desk.plan("2").await;
+        desk.press("a");
+        desk.wait("the first unit in work", 10, |_| operator.calls().iter().any(Call::landed)).await;
+        swarm.fault(fault);
+        assert!(tokio::time::timeout(Duration::from_secs(361), desk.hang_up()).await.is_ok());
+    }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::report::summary::Status;
+use ratatui::style::Modifier;
 
 use super::{Terminal, backend, scenario};
 use crate::scripts::diagnosis::demo_world::cluster;
@@ -200,6 +201,35 @@ async fn nothing_moves_without_a_key_while_a_service_crashes() {
                 return_to_list(&mut desk);
             }
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_list_of_images_holds_still_from_its_first_tags_on() {
+    for (_swarm, operator) in swarms() {
+        let mut desk = arrive(&operator, (120, 40)).await;
+        desk.press("I");
+        let mut headings = BTreeSet::new();
+        for _ in 0..5 {
+            let listed =
+                desk.frames().await.into_iter().filter(|text| text.contains(" tags of ") && !text.contains("asking"));
+            headings
+                .extend(listed.filter_map(|text| Some(text.lines().find(|line| line.contains("BUILT"))?.to_owned())));
+        }
+        assert_eq!(headings.len(), 1, "{headings:#?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_window_dims_the_screen_behind_it() {
+    let (_swarm, operator) = cluster(0, "mgr-1");
+    let mut desk = arrive(&operator, (120, 40)).await;
+    let is_dim = |desk: &Desk| desk.buffer()[(2, 1)].modifier.contains(Modifier::DIM);
+    for (keys, dims) in [("?", true), (":", true), ("D", true), ("/", false)] {
+        assert!(!is_dim(&desk), "before {keys}");
+        desk.press(keys);
+        assert_eq!(is_dim(&desk), dims, "{keys}:\n{}", desk.text());
+        desk.press("esc");
     }
 }
 

@@ -69,7 +69,9 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     let plan = async |flags: &[&str]| operator.run(&[&["rollback", "site_web", "--dry-run"], flags].concat()).await;
     let out = plan(&["--settle", "0"]).await.exit(0).out;
     println!("{out}");
-    assert!(has_row(&out, "environment MODE restored (unless --without environment.MODE)"), "{out}");
+    assert!(has_row(&out, "environment MODE restored") && !out.contains("--without"), "{out}");
+    let full = plan(&["--verbose"]).await.exit(0).out;
+    assert!(has_row(&full, "environment MODE restored (unless --without environment.MODE)"), "{full}");
     assert!(has_row(&out, "to the earlier settings") && !out.contains("-value"), "{out}");
     let time = |out: &str| out.lines().next().unwrap().split_once(" · about ").unwrap().1.to_owned();
     assert_ne!(time(&out), time(&plan(&["--settle", "600"]).await.out));

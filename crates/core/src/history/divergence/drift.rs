@@ -67,21 +67,23 @@ impl DriftAuthor {
 impl Drift {
     /// Says by whom, and since when that is seen.
     pub(crate) fn brief(&self) -> String {
-        let likely = if self.by == DriftAuthor::StackDeploy { "likely " } else { "" };
-        let since = self.since.map(|at| format!(", seen since {} {} UTC", at.date(0), &at.clock(0)[..5]));
-        format!("{likely}{}{}", self.by.describe(), since.unwrap_or_default())
+        self.by_whom("")
     }
 
     /// Describes the drift in one sentence: the author and both times. It holds no
     /// ages, so that the text stays the same.
     pub fn describe(&self) -> String {
-        let at = |at: Option<Time>, word: &str| at.map(|at| format!("{word} {} {} UTC", at.date(0), &at.clock(0)[..5]));
-        let likely = if self.by == DriftAuthor::StackDeploy { "likely " } else { "" };
-        let mut parts = vec![format!("{likely}changed {}", self.by.describe())];
-        parts.extend(at(self.since, "seen since"));
-        parts.extend(at(self.right, "last matched"));
-        parts.join(", ")
+        self.by_whom("changed ") + &dated("last matched", self.right)
     }
+
+    fn by_whom(&self, verb: &str) -> String {
+        let likely = if self.by == DriftAuthor::StackDeploy { "likely " } else { "" };
+        format!("{likely}{verb}{}{}", self.by.describe(), dated("seen since", self.since))
+    }
+}
+
+fn dated(what: &str, at: Option<Time>) -> String {
+    at.map(|at| format!(", {what} {} {} UTC", at.date(0), &at.clock(0)[..5])).unwrap_or_default()
 }
 
 /// Returns the drift of a service from its pin in force; `None` if it has the demanded image, no pin covers it, or a change of

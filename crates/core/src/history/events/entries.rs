@@ -271,8 +271,8 @@ impl<'a> HistoryEntry<'a> {
                 }
                 ExternalEventKind::Registry { cause, .. } => format!("no answer to this machine: {cause}"),
                 ExternalEventKind::Node { condition, .. } => match condition.as_str() {
-                    "drained" => "drained outside pinnace".to_owned(),
-                    "paused" => "paused outside pinnace".to_owned(),
+                    "drained" => "gets no tasks · outside pinnace".to_owned(),
+                    "paused" => "gets no new tasks · outside pinnace".to_owned(),
                     "down" => "found down".to_owned(),
                     "promoted" => "became a manager".to_owned(),
                     "demoted" => "became a worker".to_owned(),

@@ -11,6 +11,7 @@ mod counts;
 mod waits;
 
 use super::CrashSeries;
+use crate::swarm::reason::Reason;
 use crate::swarm::{HealthState, NodeId, Task};
 use crate::time::Time;
 use crate::timeline::Workload;
@@ -88,6 +89,11 @@ pub(crate) enum Recovery {
 }
 
 impl Health {
+    /// Returns the image that its tasks cannot get.
+    pub fn failed_image(&self) -> Option<&str> {
+        self.error.as_ref().filter(|error| Reason::of(&error.text) == Reason::Pull).map(|error| error.image.as_str())
+    }
+
     /// Returns whether the service runs well again after several recent failures.
     pub fn has_recovered(&self) -> bool {
         self.state == HealthState::Ok && self.recovery == Recovery::Complete

@@ -13,6 +13,7 @@ use pinnace_core::history::{EngineCopy, RollbackCandidate};
 use pinnace_core::image::registry::tags::{DateReach, ImageRunState, TagCandidate};
 use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
 use pinnace_core::pinning::short_forms::Completed;
+use pinnace_core::reference::commit::{DIGITS, commit_in};
 use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
@@ -42,15 +43,19 @@ use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 
+const HERE: usize = "* likely ran, rollback target".len();
+
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
     let (input, panes) = ChooserState::layout(model);
     let rows = &screen.choices.rows;
-    let has_differences = rows.iter().any(|choice| !difference(choice).is_empty());
+    let has_differences = matches!(screen.request.purpose, ImagePurpose::Rollback { .. });
+    // Builds and the past arrive after the tags, so their columns have their room from the start.
+    let has_commits = screen.choices.tags.all.iter().any(|image| commit_in(&image.tag).is_none());
     let columns = [
         Column::new("TAG", Fit::Name),
         Column::new("BUILT", Fit::Whole).right().at_least(1),
-        Column::new("COMMIT", Fit::Optional),
-        Column::new("HERE", Fit::Whole),
+        Column::new("COMMIT", Fit::Optional).at_least(if has_commits { DIGITS } else { 0 }),
+        Column::new("HERE", Fit::Text).sized(HERE),
         if has_differences {
             Column::new("CHECK", Fit::Optional).sized(CHECK)
         } else {

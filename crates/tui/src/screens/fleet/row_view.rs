@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::reference::short;
-use pinnace_core::report::summary::{Condition, Explanation, LastChange, Status, Summary};
+use pinnace_core::report::summary::{Condition, Explanation, ExplanationKind, LastChange, Status, Summary};
 use pinnace_core::swarm::{GroupKind, HealthState};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
@@ -19,7 +19,7 @@ use crate::model::badges::Badge;
 use crate::model::widest::{WidestTexts, image_label};
 use crate::model::{Model, ago_in_words};
 use crate::screens::service_pane;
-use crate::widgets::styled_text::{StyledText, dotted, plain, styled};
+use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
 use crate::widgets::symbols::{self, ShownStatus};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::usage;
@@ -240,24 +240,14 @@ impl RowView<'_> {
         line
     }
 
-    /// Explains the state of a row. Its most notable badge comes first, unless the explanation says as much; the pane has the others.
+    /// Explains the state of a row, after its news.
     fn line_below(&self, row: &ServiceRow) -> StyledText {
         let room = self.room.saturating_sub(BELOW);
-        let explanation = self.explanation(row, room);
-        let said = plain(&explanation).to_lowercase();
-        let is_said = |badge: &&Badge| match badge {
-            Badge::Paused if row.summary.old_version.is_some() => true,
-            Badge::Gone if said.contains("no such image") => true,
-            Badge::Returned => matches!(row.note, Some(RowNote::Returned(_))),
-            _ => said.contains(badge.label()),
-        };
-        let news = row.marks.iter().filter(|badge| !is_said(badge)).find_map(|badge| badge.news());
-        let Some(news) = (row.is_old && row.cluster.is_some()).then_some("last known").or(news) else {
-            return explanation;
-        };
-        let separator = if said.is_empty() { "" } else { " · " };
-        let lead = vec![(StyleRole::Waiting, news.to_owned()), (StyleRole::Dim, separator.to_owned())];
-        [lead, self.explanation(row, room.saturating_sub(width(news) + width(separator)))].concat()
+        let last_known = (row.is_old && row.cluster.is_some()).then_some("last known");
+        let Some(news) = last_known.or(row.news) else { return self.explanation(row, room) };
+        let explanation = self.explanation(row, room.saturating_sub(width(news) + width(" · ")));
+        let separator = if text_width(&explanation) == 0 { "" } else { " · " };
+        [vec![(StyleRole::Waiting, news.to_owned()), (StyleRole::Dim, separator.to_owned())], explanation].concat()
     }
 
     fn image(&self, row: &ServiceRow) -> String {
@@ -304,14 +294,14 @@ impl RowView<'_> {
         };
         let old = row.summary.old_version.clone().unwrap_or_default();
         let left = cells.saturating_sub(if old.is_empty() { 0 } else { width(&old) + width(" · ") });
-        let Some(Explanation { brief, full, is_error, at }) = &row.summary.explanation else {
+        let Some(Explanation { brief, full, kind, at }) = &row.summary.explanation else {
             return styled(role, old);
         };
         let age = at.map(|at| ago_in_words(self.model, at)).unwrap_or_default();
         let (text, age) = match width(full) {
             needed if needed + width(" · ") + width(&age) <= left => (full.clone(), age),
             needed if needed <= left => (full.clone(), String::new()),
-            _ if *is_error => (cut_error(brief, left), String::new()),
+            _ if *kind == ExplanationKind::Error => (cut_error(brief, left), String::new()),
             _ => (end(brief, left), String::new()),
         };
         dotted([(StyleRole::Text, old), (role, text), (StyleRole::Dim, age)])

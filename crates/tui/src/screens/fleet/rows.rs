@@ -236,6 +236,8 @@ pub struct ServiceRow {
     /// The ports that it publishes, as text.
     pub ports: String,
     pub marks: Vec<Badge>,
+    /// The words of its most notable badge that the line below it does not tell anyway. The pane has the others.
+    pub news: Option<&'static str>,
     /// True if the cluster does not answer, so that all this is as it was last known.
     pub is_old: bool,
     pub last_change: LastChange,
@@ -252,7 +254,7 @@ impl ServiceRow {
 
     pub(super) fn has_line_below(&self) -> bool {
         let is_explained = self.summary.old_version.is_some() || self.summary.explanation.is_some();
-        is_explained || self.note.is_some() || self.marks.iter().any(|badge| badge.news().is_some())
+        is_explained || self.note.is_some() || self.news.is_some()
     }
 }
 

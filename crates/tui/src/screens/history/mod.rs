@@ -346,7 +346,11 @@ impl Screen for HistoryState {
     }
 
     fn object(&self, _: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
-        (action == Action::Rollback && selection.change.is_some()).then(|| "this change".to_owned())
+        match action {
+            Action::Rollback => selection.change.as_ref().map(|_| "this change".to_owned()),
+            Action::Copy => selection.change.as_ref().map(|_| "JSON".to_owned()),
+            _ => None,
+        }
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {

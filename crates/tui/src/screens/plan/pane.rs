@@ -21,7 +21,7 @@ use crate::layout::Panes;
 use crate::model::Model;
 use crate::widgets::finding;
 use crate::widgets::pane::{LabelledText, Pane, Title};
-use crate::widgets::step_table::StepPlace;
+use crate::widgets::step_table::{StepPlace, StepStatus};
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 
 pub(super) struct PlanPane<'a> {
@@ -35,7 +35,8 @@ pub(super) struct PlanPane<'a> {
 }
 
 impl<'a> PlanPane<'a> {
-    pub(super) fn new(model: &'a Model, screen: &PlanState) -> Self {
+    /// `is_origin_shown` says that the table has the values that are replaced.
+    pub(super) fn new(model: &'a Model, screen: &PlanState, is_origin_shown: bool) -> Self {
         if let Some(at) = screen.chosen_option {
             let pane = options::pane(model, screen);
             let chosen = (at < pane.lines.len()).then(|| at..at + 1);
@@ -53,7 +54,7 @@ impl<'a> PlanPane<'a> {
         page.urgent_lines = page.pane.lines.len();
 
         if let Some(step) = step {
-            add_step(&mut page.pane, model, screen, step);
+            add_step(&mut page.pane, model, screen, step, is_origin_shown);
         }
         page.add_findings(model, screen, |finding| finding.severity == Severity::Info);
         for note in notes(model, screen) {
@@ -158,7 +159,7 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
 }
 
 /// Adds what a step does besides its difference; all its reasons and effects if it is unfolded.
-fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step) {
+fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step, is_origin_shown: bool) {
     let plan = screen.in_its_turn();
     let document = plan.document(Detail::Brief, Naming::Short);
     let Some(at) = screen.shown.plan.steps.iter().position(|own| std::ptr::eq(own, step)) else { return };
@@ -184,7 +185,7 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step)
             Rank::Info => StyleRole::Text,
             Rank::Detail
                 if is_unfolded
-                    || note.code == "restarts"
+                    || (note.code == "restarts" && !StepStatus::counts_tasks(step))
                     || step.rolling_note().is_some_and(|own| own.code == note.code) =>
             {
                 StyleRole::Dim
@@ -204,10 +205,11 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step)
         let whole = |image: &str| clean(if is_unfolded || !has_tag(image) { image } else { without_digest(image) });
         let images = match shared {
             _ if from.image == to.image => vec![("image", whole(&to.image))],
-            // The table has the new tag, and the old one if there is room.
+            // The table has the new tag.
             Some(difference) => {
                 let repository = ImageRef::parse(&to.image).map(|image| clean(image.repository())).unwrap_or_default();
-                vec![("image", repository), ("was", difference.from)]
+                let origin = (!is_origin_shown).then_some(("was", difference.from));
+                [("image", repository)].into_iter().chain(origin).collect()
             }
             None => vec![("image", whole(&to.image)), ("was", whole(&from.image))],
         };

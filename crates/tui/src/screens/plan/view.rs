@@ -43,7 +43,7 @@ impl<'a> PlanPage<'a> {
             step: screen.at,
             part: screen.chosen_part().and(screen.part),
         };
-        let pane = PlanPane::new(model, screen);
+        let pane = PlanPane::new(model, screen, steps.shows_origins(model));
         let panes = model.panes(steps.lines(), pane.urgent_lines);
         Self { steps, cursor, pane, panes }
     }

@@ -14,14 +14,19 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{frame, usage};
 
-const CPU: usize = "0.25 of 0.50".len();
-const BYTES: usize = "212 MiB of 1.0 GiB".len();
+const CPU: usize = "12.25 of 16.00".len();
+const BYTES: usize = "1000 MiB of 1000 MiB".len();
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let (panes, list) = (screen.panes(model), &screen.list);
     let widest = &model.clusters[screen.cluster].widest;
-    let mut of_services = columns([("SERVICE", widest.name), ("CPUS", CPU), ("MEMORY", BYTES), ("", 0)]);
-    of_services[3] = Column::new("MEASURED", Fit::Optional).at_least(1);
+    let of_services = [
+        Column::new("SERVICE", Fit::Name).sized(widest.name),
+        Column::new("CPUS", Fit::Whole).sized(CPU),
+        Column::new("MEMORY", Fit::Whole).sized(BYTES),
+        Column::new("MEASURED", Fit::Optional).at_least(1),
+        Column::new("", Fit::Rest),
+    ];
     let services = Table::paged(of_services, &panes, screen.scroll, list.services.len(), |at| {
         let row = &list.services[at];
         let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
@@ -37,7 +42,13 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
 
     let below = Panes { table: panes.pane, ..panes };
     let nodes = Table::paged(
-        columns([("NODE", widest.node), ("CPU", "no counter".len()), ("MEMORY", BYTES), ("DISK", BYTES)]),
+        [
+            Column::new("NODE", Fit::Name).sized(widest.node),
+            Column::new("CPU", Fit::Whole).at_least("no counter".len()),
+            Column::new("MEMORY", Fit::Whole).sized(BYTES),
+            Column::new("DISK", Fit::Whole).sized(BYTES),
+            Column::new("", Fit::Rest),
+        ],
         &below,
         ListState::default(),
         list.nodes.len(),
@@ -55,13 +66,6 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let title = Title::new("Usage").with_note(styled(StyleRole::Dim, summary(model, screen)));
     frame::view(frame, model, &panes, &title, &services, &pane);
     Table { selected: None, ..nodes }.view(frame, &below, model);
-}
-
-/// Makes the columns for a name, three figures and a note, each with the cells that it has in advance.
-fn columns([(name, cells), first, second, third]: [(&str, usize); 4]) -> [Column; 5] {
-    let [first, second, third] =
-        [first, second, third].map(|(heading, cells)| Column::new(heading, Fit::Whole).at_least(cells));
-    [Column::new(name, Fit::Name).sized(cells), first, second, third, Column::new("", Fit::Rest)]
 }
 
 fn summary(model: &Model, screen: &UsageState) -> String {

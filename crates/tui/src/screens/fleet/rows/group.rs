@@ -14,7 +14,7 @@ use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{self, PinDoc};
 use pinnace_core::plan::Step;
 use pinnace_core::report::incidents::incidents;
-use pinnace_core::report::summary::{Condition, LastChange, Status};
+use pinnace_core::report::summary::{Condition, LastChange, Status, Summary};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, is_postgres};
 use pinnace_core::text::sanitize::clean;
@@ -61,9 +61,10 @@ pub(super) struct GroupMembers<'a> {
 }
 
 /// A service with its health; `None` if that is not known.
-#[derive(Clone, Copy)]
 pub(super) struct GroupMember<'a> {
     pub service: &'a Service,
+    /// Heading and row both may need it, and it is most of their cost.
+    report: OnceCell<ServiceReport<'a>>,
     health: Option<&'a Health>,
     /// True if it has again what was rolled back.
     has_returned: bool,
@@ -111,7 +112,11 @@ pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
     view.world.groups().filter_map(listed).collect()
 }
 
-impl GroupMember<'_> {
+impl<'a> GroupMember<'a> {
+    fn report(&self, view: &FleetRowsInput<'_>) -> ServiceReport<'a> {
+        self.report.get_or_init(|| ServiceReport::of(view.world, view.facts, self.service)).clone()
+    }
+
     pub(super) fn urgency(&self) -> Urgency {
         match self.health.map(|health| health.state) {
             _ if self.has_returned || self.caused != ServiceLoss::None => Urgency::Trouble,
@@ -136,6 +141,7 @@ impl<'a> GroupMembers<'a> {
         let returned = returned::in_group(view.world, key).services;
         let member = |service: &'a Service| GroupMember {
             service,
+            report: OnceCell::new(),
             health: view.world.health(&service.id),
             has_concern: !concerns::of(view.world, service).is_empty()
                 || causes(view.world).roots.contains_key(&service.id),
@@ -219,11 +225,11 @@ impl<'a> GroupMembers<'a> {
         // No deploy is blamed for a service of which nothing was read.
         let is_read = |member: &&GroupMember<'_>| view.world.knows_history(&member.service.id);
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).filter(is_read);
-        let loud: Vec<&Service> = loud.map(|member| member.service).collect();
+        let loud: Vec<&GroupMember<'_>> = loud.collect();
         if loud.len() < 2 {
             return None;
         }
-        let reports: Vec<_> = loud.iter().map(|service| ServiceReport::of(view.world, view.facts, service)).collect();
+        let reports: Vec<_> = loud.iter().map(|member| member.report(view)).collect();
         let incident = incidents(view.world, &reports).into_iter().find(|incident| !incident.alike.is_empty())?;
         Some((1 + incident.alike.len(), LastChange::of(incident.head.service).at))
     }
@@ -238,7 +244,7 @@ impl<'a> GroupMembers<'a> {
         let mut rows = Vec::new();
         for member in &self.services {
             if member.urgency() <= least || view.is_on(&member.service.id) {
-                rows.push(view.cached_row(key, self.pins.as_ref(), member.service));
+                rows.push(view.cached_row(key, self.pins.as_ref(), member));
             }
         }
         for (entry, step) in &self.missing {
@@ -346,11 +352,8 @@ impl Density {
 /// The time after which all rows are built again: some of them show what is news for a day.
 const KEPT: Duration = Duration::from_secs(3600);
 
-/// The number of services whose rows are built anew at a time, besides those on the screen: no key waits for thousands.
-const AT_A_TIME: usize = 50;
-
-/// The same while an operator waits for the next frame.
-const AWAITED: usize = 20;
+/// The number of services whose rows are built anew at a time, unless more are on the screen: no key waits for thousands.
+const AT_A_TIME: usize = 20;
 
 /// Rows by the ids of their services. They only save work: with an empty cache, the same rows are built.
 #[derive(Clone, Debug, Default)]
@@ -362,7 +365,7 @@ pub struct RowCache {
     groups: HashMap<GroupKey, CachedGroup>,
     /// The groups on the screen: their rows are never old.
     in_view: HashSet<GroupKey>,
-    /// The number of services whose rows may still be built anew this time.
+    /// The number of services out of sight whose rows may still be built anew this time.
     left: usize,
     since: Time,
     /// True if the rows are those of a flat list: only there do they name their group and their cluster.
@@ -405,7 +408,10 @@ impl RowCache {
     /// rows have to be built once more.
     fn group(&mut self, group: &GroupKey) -> Option<Arc<GroupSummary>> {
         let known = self.groups.get(group)?;
-        if known.is_old && (self.left > 0 || self.in_view.contains(group)) {
+        if known.is_old && self.in_view.contains(group) {
+            return None;
+        }
+        if known.is_old && self.left > 0 {
             self.left = self.left.saturating_sub(known.summary.count);
             return None;
         }
@@ -444,7 +450,8 @@ impl RowCache {
         if now.since(self.since) >= KEPT || self.is_flat != is_flat {
             *self = Self { since: now, is_flat, built: self.built, ..Self::default() };
         }
-        let left = if is_awaited { AWAITED } else { AT_A_TIME };
+        let old = in_view.iter().filter_map(|group| self.groups.get(group)).filter(|known| known.is_old);
+        let left = if is_awaited { 0 } else { AT_A_TIME.saturating_sub(old.map(|known| known.summary.count).sum()) };
         (self.in_view, self.left, self.is_behind) = (in_view, left, false);
     }
 
@@ -463,11 +470,13 @@ impl FleetRowsInput<'_> {
         known.or_insert_with(|| Some(drift::of(self.world, group, pins, service)?.due)).clone()
     }
 
-    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Arc<ServiceRow> {
+    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, member: &GroupMember<'_>) -> Arc<ServiceRow> {
+        let service = member.service;
         if let Some(known) = self.cache.borrow().rows.get(&service.id) {
             return Arc::clone(known);
         }
-        let row = Arc::new(row(self, group, pins, service));
+        let summary = Summary::with_report(self.world, self.facts, service, self.now, || member.report(self));
+        let row = Arc::new(row(self, group, pins, service, summary));
         self.cache.borrow_mut().built += 1;
         self.cache.borrow_mut().rows.insert(service.id.clone(), Arc::clone(&row));
         row

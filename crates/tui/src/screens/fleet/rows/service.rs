@@ -6,24 +6,41 @@ use pinnace_core::history::returned;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::{Step, StepAction, StepState, Values};
-use pinnace_core::report::summary::{LastChange, Summary};
+use pinnace_core::report::summary::{ExplanationKind, LastChange, Summary};
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
 
 use super::RowNote;
-use crate::model::badges::badges;
+use crate::model::badges::{Badge, badges};
 use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, ServiceRow};
 
 /// Builds the row of a service.
-pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> ServiceRow {
+pub(super) fn row(
+    view: &FleetRowsInput<'_>,
+    group: &GroupKey,
+    pins: Option<&PinDoc>,
+    service: &Service,
+    summary: Summary,
+) -> ServiceRow {
     let world = view.world;
-    let summary = Summary::of(world, view.facts, service, view.now);
     let caused = ServiceLoss::caused_by(world, &service.id);
     let hosts = if group.kind == GroupKind::Database { world.hosts(service) } else { Vec::new() };
+    let marks = badges((world, view.facts), service, view.due(group, pins, service).is_some());
+    let note = note(world, group, service, &summary);
+    let kind = summary.explanation.as_ref().map(|explanation| explanation.kind);
+    let is_told = |badge: &&Badge| match badge {
+        Badge::Paused => summary.old_version.is_some(),
+        Badge::Returned => matches!(note, Some(RowNote::Returned(_))),
+        Badge::Gone => world.health(&service.id).is_some_and(|health| health.failed_image().is_some()),
+        Badge::RolledBack => kind == Some(ExplanationKind::EngineRollback),
+        Badge::Recovered => kind == Some(ExplanationKind::Recovery),
+        _ => false,
+    };
     ServiceRow {
+        news: marks.iter().filter(|badge| !is_told(badge)).find_map(|badge| badge.news()),
         service: Some(service.id.clone()),
         host: if let [host] = &hosts[..] { Some(clean(host)) } else { None },
         state: world.state(&service.id),
@@ -32,9 +49,9 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         has_own_errors: has_own_errors(world, service),
         image: clean(service.image()),
         ports: service.describe_ports(world.tasks(&service.id)),
-        marks: badges((world, view.facts), service, view.due(group, pins, service).is_some()),
+        marks,
         last_change: LastChange::of(service),
-        note: note(world, group, service, &summary),
+        note,
         ..bare_row(view, group, &service.name, member_of(service), summary)
     }
 }
@@ -68,6 +85,7 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
         summary,
         ports: String::new(),
         marks: Vec::new(),
+        news: None,
         is_old: is_old(view.world),
         last_change: LastChange::default(),
         note: None,
