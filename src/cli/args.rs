@@ -401,15 +401,15 @@ pub enum Verb {
     /// Open the console (the default)
     #[command(after_help = help::CONSOLE)]
     Console(ConsoleArgs),
-    /// Open the console on a simulated swarm: no Docker, no network, nothing is saved
+    /// Try the console or the commands on a simulated swarm: no Docker, no network, nothing is saved
     #[command(after_help = help::DEMO)]
-    Demo(ConsoleArgs),
+    Demo(DemoArgs),
     /// Show what runs and what is wrong
     #[command(after_help = help::STATUS)]
     Status {
         /// Show only this group or service
         group: Option<String>,
-        /// Query Patroni members without a published port, using exec or a short job
+        /// Query Patroni members without a published port, using exec or a helper service
         #[arg(long)]
         ask: bool,
         /// Print JSON
@@ -783,6 +783,19 @@ pub struct ConsoleArgs {
     pub record: Option<PathBuf>,
 }
 
+/// The arguments of `demo`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct DemoArgs {
+    /// Open a shell in which `pinnace` and `docker` reach the simulated swarm; `--context data` chooses the one with databases
+    #[arg(long, conflicts_with = "record")]
+    pub shell: bool,
+    /// Only read to say how commands are tried.
+    #[arg(hide = true, trailing_var_arg = true)]
+    pub command: Vec<String>,
+    #[command(flatten)]
+    pub console: ConsoleArgs,
+}
+
 /// The arguments of `where`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = help::WHERE)]
@@ -916,7 +929,7 @@ pub struct InspectArgs {
     /// List the tags of the repository, with their ages and digests; those like the given tag first
     #[arg(long, conflicts_with_all = ["contract", "platform", "files"])]
     pub tags: bool,
-    /// Look up the first 30 tags, even if the registry counts them as pulls
+    /// Read the dates of all tags; at most 30 if the registry counts pulls
     #[arg(long, requires = "tags")]
     pub details: bool,
     /// Treat this registry, `host[:port]`, as insecure: use HTTPS without verifying its certificate, or else plain HTTP; can be repeated

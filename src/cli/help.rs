@@ -81,7 +81,7 @@ Examples:
   pinnace demo                     try it on a simulated swarm
   pinnace status                   show what runs and what is wrong
   pinnace rollback web_api         roll a service back to what worked before
-  pinnace deploy web -f web.yml    deploy a stack file, and roll back if it fails
+  pinnace deploy -c web.yml web    deploy a stack file, and roll back if it fails
 
 `pinnace COMMAND --help` explains a command.";
 
@@ -91,11 +91,12 @@ Examples:
   pinnace --record incident.cast   also record the screen, to show it to a colleague";
 pub(super) const DEMO: &str = "\
 Examples:
-  pinnace demo        press R to plan a rollback, then a to apply it";
+  pinnace demo            press R to plan a rollback, then a to apply it
+  pinnace demo --shell    then try any command, such as `pinnace why shop_api`";
 pub(super) const STATUS: &str = "\
 Examples:
   pinnace status                    every group; exit code 1 if a service needs attention
-  pinnace status storefront --json";
+  pinnace status shop --json";
 pub(super) const WHY: &str = "\
 Examples:
   pinnace why shop_api          its error, the likely cause and the next step; exit code 1 if something is wrong
@@ -141,29 +142,30 @@ Examples:
   pinnace logs shop_api.2 --json                  only the tasks of slot 2, one object per line";
 pub(super) const PINS: &str = "\
 Examples:
-  pinnace pins storefront
-  pinnace pins storefront --permanent    print what to change in the database's spec";
+  pinnace pins shop
+  pinnace pins shop --write stack.yml    write them into the stack file
+  pinnace pins shop --permanent          print what to change in it";
 pub(super) const CHECK: &str = "\
 Examples:
-  pinnace check storefront
-  pinnace check storefront --pin n1=ghcr.io/acme/postgres:17.9    check an edit before you plan it
+  pinnace check shop
+  pinnace check shop --pin api=2.9.0    check an edit before you plan it
   pinnace check --explain all";
 pub(super) const PLAN: &str = "\
 Examples:
-  pinnace plan storefront --pin ghcr.io/acme/postgres:17.9
-  pinnace plan storefront --pin n1=ghcr.io/acme/postgres:17.9 --out plan.json
+  pinnace plan shop_api --pin 2.9.0
+  pinnace plan shop --pin api=2.9.0 --pin worker=2.9.0 --out plan.json
   pinnace plan shop --update patch
-  pinnace plan storefront --drift=accept";
+  pinnace plan shop --drift=accept";
 pub(super) const APPLY: &str = "\
 Examples:
-  pinnace apply storefront --pin n1=ghcr.io/acme/postgres:17.9 --ack
+  pinnace apply shop_api --pin 2.9.0
   pinnace apply plan.json --reason \"ticket 4711\"
   pinnace apply web --unpin api --on-failure stop";
 pub(super) const DEPLOY: &str = "\
 Examples:
-  pinnace deploy shop --stack-file stack.yml --dry-run    show the difference
-  pinnace deploy shop --stack-file stack.yml              exit code 1 if it failed and was rolled back
-  pinnace deploy shop -f stack.yml -f prod.yml --prune --with-registry-auth --ack";
+  pinnace deploy -c stack.yml shop --dry-run    show the difference
+  pinnace deploy -c stack.yml shop              exit code 1 if it failed and was rolled back
+  pinnace deploy -c stack.yml -c prod.yml shop --prune --with-registry-auth";
 
 pub(super) const WAIT: &str = "\
 Examples:
@@ -179,7 +181,7 @@ Examples:
 
 pub(super) const ROLLBACK: &str = "\
 Examples:
-  pinnace rollback storefront/n1            undo what changed since it last worked
+  pinnace rollback web_api                  undo what changed since it last worked
   pinnace rollback web_api --to 2.3.1 --dry-run
   pinnace rollback web_api --without environment.LOG_LEVEL
   pinnace rollback web --whole-deploy --all-at-once
@@ -194,7 +196,7 @@ Examples:
   pinnace node drain worker-3 --ack --reason \"new disk\"
   pinnace node activate worker-3
   pinnace node label worker-3 disk=ssd --rm spare
-  pinnace rollback swarm/nodes              undo the last change of nodes";
+  pinnace rollback nodes                    undo the last change of nodes";
 pub(super) const SCALE: &str = "\
 Examples:
   pinnace scale web_api=5 --dry-run       show what starts, and where it fits
@@ -223,7 +225,7 @@ Examples:
   pinnace journal repair --yes";
 pub(super) const INSPECT: &str = "\
 Examples:
-  pinnace inspect ghcr.io/acme/postgres:17.9 --platform linux/arm64
+  pinnace inspect ghcr.io/acme/api:1.7 --platform linux/arm64
   pinnace inspect registry.local:5000/app:2 --plain-http registry.local:5000 --files";
 pub(super) const CONFIG: &str = "\
 Examples:
@@ -258,12 +260,12 @@ Examples:
 
 pub(super) const HISTORY: &str = "\
 Examples:
-  pinnace history storefront
+  pinnace history shop
   pinnace history web_api --json        also list the rollback candidates of the service";
 
 #[cfg(test)]
 mod tests {
-    //! Holds the command line against the spellings of earlier releases.
+    //! Holds the command line against the spellings of earlier versions.
 
     use crate::cli::args::Args;
 

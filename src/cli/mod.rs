@@ -79,7 +79,14 @@ pub fn run() -> ExitCode {
     };
     let exit = runtime.block_on(async {
         standard_output::outlive_size_limit();
-        run_and_report(args, Out::Standard, Vec::new()).await
+        let demo = match demo::shell::clusters(&args.common) {
+            Ok(clusters) => clusters,
+            Err(failure) => return failure.report(&Out::Standard.into()),
+        };
+        if !demo.is_empty() && args.verb.is_some() {
+            Out::Standard.note("demo: this swarm is simulated");
+        }
+        run_and_report(args, Out::Standard, demo).await
     });
     // A name lookup that hangs blocks a thread; it must not delay the end of the program.
     runtime.shutdown_background();
@@ -149,7 +156,7 @@ fn with_output(exit: Exit, out: &Out) -> Exit {
 async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
     match verb {
         Verb::Console(shown) => Box::pin(console(cli, shown.record)).await,
-        Verb::Demo(shown) => Box::pin(demo::run(&cli.common, shown.record)).await,
+        Verb::Demo(args) => Box::pin(demo::run(cli, args)).await,
         Verb::Replay { file } => replay::run(&cli.out, &file).await,
         Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, json).await,
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
@@ -240,6 +247,9 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
 }
 
 async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
+    if !cli.given.is_empty() {
+        return demo::console(&cli.common, cli.given.clone(), record).await;
+    }
     let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
     console_exit(crate::console::console(parts).await, "use `pinnace status` or another command: they need no terminal")
 }

@@ -1,7 +1,7 @@
-//! Background activity in the demo clusters: small, harmless changes at intervals.
+//! Background activity in the demo's cluster `edge`: small, harmless changes at intervals.
 //!
-//! A till gets its update from another operator, an agent is updated to its next version, a worker's task ends and is
-//! replaced. The problems of the demo are never touched: they are for the user to find.
+//! A till gets its update from another operator, an agent is updated to its next version, a task ends and is replaced. The
+//! other clusters stay as they are, because the guides are followed on them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,26 +22,7 @@ enum Activity {
 
 use Activity::{Ends, Update};
 
-/// The activity in `prod`: changes that happen once, then changes that repeat forever. Only
-/// services with several tasks lose one.
-const PROD: (&[Activity], &[Activity]) = (
-    &[
-        Ends("shop_worker"),
-        Update("shop_agent", "metrics/agent", "0.5.1"),
-        Ends("shop_cart"),
-        Update("shop_web", "shop/web", "1.32.0"),
-    ],
-    &[
-        Ends("shop_worker"),
-        Ends("shop_proxy"),
-        Ends("shop_docs"),
-        Ends("shop_web"),
-        Ends("shop_cart"),
-        Ends("shop_agent"),
-    ],
-);
-
-/// The activity in `edge`: the tills with an old version are updated to the version of the others.
+/// What happens once: the tills with an old version get that of the others. Then what repeats forever.
 const EDGE: (&[Activity], &[Activity]) = (
     &[
         Update("till-08", "shop/cart", "0.10.0"),
@@ -71,11 +52,7 @@ pub struct BackgroundActivity {
 impl BackgroundActivity {
     /// Returns the activity of the demo cluster with this name.
     pub fn of(cluster: &str, seed: u64) -> Self {
-        let (once, always) = match cluster {
-            "prod" => PROD,
-            "edge" => EDGE,
-            _ => Default::default(),
-        };
+        let (once, always) = if cluster == "edge" { EDGE } else { Default::default() };
         Self { dice: Rng::new(seed), once, always, next: 0 }
     }
 

@@ -12,7 +12,17 @@ const DATA: &str = include_str!("../scenarios/demo-data.toml");
 const EDGE: &str = include_str!("../scenarios/demo-edge.toml");
 const REGISTRY: &str = include_str!("../scenarios/demo-registry.toml");
 
-/// A demo cluster: `prod`, `edge` or `data`.
+/// The names of the demo's clusters.
+pub const DEMO_CLUSTERS: [&str; 3] = ["prod", "edge", "data"];
+
+/// The stack files that the manual deploys to `prod`, by their names.
+pub const DEMO_STACK_FILES: [(&str, &str); 3] = [
+    ("earlier.yml", include_str!("../scenarios/stacks/earlier.yml")),
+    ("stack.yml", include_str!("../scenarios/stacks/stack.yml")),
+    ("broken.yml", include_str!("../scenarios/stacks/broken.yml")),
+];
+
+/// One of the [`DEMO_CLUSTERS`].
 #[derive(Debug)]
 pub struct DemoCluster {
     pub name: &'static str,
@@ -32,7 +42,7 @@ pub fn demo_world(now: Nanos) -> Result<Vec<DemoCluster>, String> {
         let (world, _) = Scenario::read_with(text, &files)?.world(now)?;
         Ok(DemoCluster { name, world })
     };
-    [("prod", PROD), ("edge", EDGE), ("data", DATA)].into_iter().map(cluster).collect()
+    DEMO_CLUSTERS.into_iter().zip([PROD, EDGE, DATA]).map(cluster).collect()
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 //!
 //! The clock follows tokio's: while that is paused, a rollout of minutes takes no real time.
 //!
-//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any version may change it.
 
 mod background_activity;
 mod clock;
@@ -30,7 +30,7 @@ use tokio::sync::{Notify, watch};
 
 pub use background_activity::keep_moving;
 use clock::Clock;
-pub use demo::{DemoCluster, HUB, demo_world};
+pub use demo::{DEMO_CLUSTERS, DEMO_STACK_FILES, DemoCluster, HUB, demo_world};
 pub use engine_api::answer_as_engine;
 pub use faults::{Fault, Faults, Misbehaviour, PlannedFault, plan_fault};
 pub use http::{HttpRequest, ResponseResult, full_body, respond};

@@ -33,7 +33,7 @@ actions! {
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another tool deployed, against a pin or a rollback; it updates no service.";
-    AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a short job.";
+    AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a helper service.";
     MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     FinishUpdate, "finish-update", "finish update", "Opens the plan that finishes an update which Docker has paused.";

@@ -54,10 +54,10 @@ pub struct DeployArgs {
     pub how: ProposalArgs,
 }
 
-/// The reaction to errors that are blamed on the release.
+/// The reaction to errors that are blamed on the deploy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum OnErrors {
-    /// Keep the release, and exit with 5
+    /// Keep the new version, and exit with 5
     #[default]
     Fail,
     /// Roll the deploy back, and exit with 1

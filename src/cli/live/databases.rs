@@ -36,7 +36,7 @@ pub async fn read(
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",
                     Effort::Ask => "no member runs",
-                    _ => &format!("{} asks Patroni, by exec or a short job", Command::AskPatroni),
+                    _ => &format!("{} asks Patroni, by exec or a helper service", Command::AskPatroni),
                 };
                 let why = survey
                     .silence

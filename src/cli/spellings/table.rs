@@ -53,7 +53,7 @@ pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
 pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("apply @ --pin %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 
-pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy STACK -f FILE` deploys a stack file");
+pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy -c FILE STACK` deploys a stack file");
 pub(super) const EARLIER_LOGS: Meaning = Meaning::Advice("`pinnace logs SERVICE` has the lines of ended tasks too");
 pub(super) const SET_FLAGS: Meaning = Meaning::Updates(OF_SERVICE);
 pub(super) const SCALE_REPLICAS: Meaning = Meaning::Updates(&[("--replicas", "scale @=%")]);

@@ -1,6 +1,7 @@
 //! The built program as a process: its streams, signals, files and setup.
 
 mod completion;
+mod demo_shell;
 mod docker_habits;
 pub mod machine;
 mod program_log;

@@ -1,11 +1,12 @@
 //! Runs the `console` blocks of the manual on the demo's swarms, a page at a time. `UPDATE=1` writes their output into the page.
 //!
 //! Comments in a page set the scene: `<!-- demo cluster: 2 -->`, `<!-- before: pinnace … -->` for a command that is not shown, and
-//! `<!-- output: pipe -->`. Stack files are those of `tests/guides`.
+//! `<!-- output: pipe -->`. Stack files are those of the demo's shell.
 
 use std::fmt::Write as _;
 
 use pinnace::cli::{Out, Transcript, run_on};
+use swarm_sim::{DEMO_CLUSTERS, keep_moving};
 
 use super::Operator;
 use super::databases::pass;
@@ -13,6 +14,7 @@ use super::diagnosis::demo_world::cluster;
 use super::output::screen_of;
 use crate::sources::{project_files, read, root};
 
+const STACK_FILES: &str = "crates/swarm-sim/scenarios/stacks/";
 const COLUMNS: usize = 100;
 const BLOCK: &str = "```console\n";
 
@@ -24,23 +26,25 @@ fn comments<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
 
 /// Returns the exit code and the screen.
 async fn run(operator: &Operator, line: &str, is_pipe: bool) -> (i32, String) {
-    let folder = |word: &str| if word.strip_suffix(".yml").is_some() { "tests/guides/" } else { "" };
+    let folder = |word: &str| if word.strip_suffix(".yml").is_some() { STACK_FILES } else { "" };
     let words: Vec<String> = line.split(' ').map(|word| format!("{}{word}", folder(word))).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let transcript = if is_pipe { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
     let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
     // A user has neither the test's cluster nor its folder.
     let screen = screen_of(&transcript.text()).replace("\ngiven ", "\nprod  ");
-    (exit as i32, screen.replace("tests/guides/", ""))
+    (exit as i32, screen.replace(STACK_FILES, ""))
 }
 
-/// Returns a page with the output that its commands have now.
-async fn with_output(text: &str) -> String {
-    let (_swarm, operator) =
-        cluster(comments(text, "demo cluster").next().map_or(0, |nth| nth.parse().unwrap()), "mgr-1");
+/// Returns a page with the output that its commands have in a demo that has been open for so long, and their exit codes.
+async fn with_output(text: &str, seconds: u64) -> (String, Vec<i32>) {
+    let nth = comments(text, "demo cluster").next().map_or(0, |nth| nth.parse().unwrap());
+    let (swarm, operator) = cluster(nth, "mgr-1");
+    keep_moving(&swarm.sim, DEMO_CLUSTERS[nth]);
     let is_pipe = comments(text, "output").any(|output| output == "pipe");
-    pass(20).await;
+    pass(seconds).await;
 
+    let mut codes = Vec::new();
     let mut made = String::new();
     let mut rest = text;
     while let Some((before, block)) = rest.split_once(BLOCK) {
@@ -55,6 +59,7 @@ async fn with_output(text: &str) -> String {
             let (code, screen) = run(&operator, line, is_pipe).await;
             assert!(!screen.is_empty() && code != 2, "{line}: {screen}");
             write!(made, "$ {line}\n{screen}").unwrap();
+            codes.push(code);
             if shown.contains("$ echo $?") {
                 writeln!(made, "$ echo $?\n{code}").unwrap();
             }
@@ -62,7 +67,7 @@ async fn with_output(text: &str) -> String {
         pass(30).await;
         rest = after;
     }
-    made + rest
+    (made + rest, codes)
 }
 
 async fn check_pages(with_deploys: bool) {
@@ -73,7 +78,11 @@ async fn check_pages(with_deploys: bool) {
             continue;
         }
         checked += 1;
-        let made = with_output(&text).await;
+        let (made, codes) = with_output(&text, 20).await;
+        if page.starts_with("docs/guides/") {
+            let (later, later_codes) = with_output(&text, 3600).await;
+            assert_eq!(later_codes, codes, "{page}, after an hour:\n{later}");
+        }
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(root().join(page), made).unwrap();
         } else {

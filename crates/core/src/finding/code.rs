@@ -161,7 +161,7 @@ codes! {
         "From PostgreSQL 15.19, 16.15, 17.11 and 18.5 on, Spock replicates only if `output_plugin_libraries` lists `spock_output`. An older server does not start with that setting. A new image alone changes no setting.";
         "on PostgreSQL 17.11, Spock replicates only if `output_plugin_libraries` lists `spock_output`";
         "Make the change with `--via control-plane`, which needs 0.10.1 or later. Without a control plane, edit the setting together with the image.";
-        "pgEdge's control plane, release 0.10.1; Spock's README";
+        "pgEdge's control plane, version 0.10.1; Spock's README";
     Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
         "The version, prerelease or build is older than the last one that ran healthy here. A date and a version are compared by year.";
         "17.9 is older than 17.10, which ran healthy here";
@@ -457,7 +457,7 @@ codes! {
         "the Docker Engine does not know the roles of a database's instances";
     MemberOrder = "member-order", "info":
         "The rule for members of a Patroni cluster, or of one with the labels `pinnace.ready` and `pinnace.step-down`. The members are asked again before each step, so the order may change.";
-        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. Patroni is asked by exec or a short job";
+        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. Patroni is asked by exec or a helper service";
         "Nothing. `--stuck` sets how long a member may take.";
         "CloudNativePG's rolling update";
     ClusterNotWhole = "cluster-not-whole", "error that can be allowed; info where only the member's own command can decide":
@@ -571,7 +571,7 @@ codes! {
         "Correct the name. For the first deploy of a second stack, add `--allow similar-stack`.";
         "the names of stacks and services";
     UndoesPin = "undoes-pin", "error; warning in a deploy":
-        "The stack file names a different image than the pin that a service runs, so a deploy would replace it. A release that is newer than both the pin and the last deploy passes.";
+        "The stack file names a different image than the pin that a service runs, so a deploy would replace it. A version that is newer than both the pin and the last deploy passes.";
         "line 4 has app:1.0, and the pin is app:1.1";
         "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
         "observed with `docker stack deploy` 28";

@@ -143,7 +143,7 @@ impl Command {
             Self::Pins(target) => ("pins", Some(target), &[]),
             Self::PermanentFix(target) => return format!("pinnace pins {} --permanent", quoted(target)),
             Self::WriteStackFile(stack) => return format!("pinnace pins {} --write FILE", quoted(stack)),
-            Self::Deploy => ("deploy STACK -f FILE", None, &[]),
+            Self::Deploy => ("deploy -c FILE STACK", None, &[]),
             Self::Plan(target, flags) => ("plan", Some(target), flags),
             Self::Apply(target, flags) => ("apply", Some(target), flags),
             Self::ApplyFile(file) => return format!("pinnace apply {}", quoted_path(file)),

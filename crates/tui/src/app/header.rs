@@ -68,7 +68,8 @@ fn line(layout: &FrameLayout, state: &State) -> (Line<'static>, Vec<(ClusterId, 
     end.extend(model.mouse.is_on.then(|| styled(StyleRole::Dim, "mouse on")));
     let (link, link_role) = link(model);
     end.push(styled(link_role, link));
-    let mut flags = Vec::from_iter(guard(model).map(|(word, role)| styled(role, word)));
+    let mut flags = Vec::from_iter(model.tour.is_some().then(|| styled(StyleRole::Accent, "demo")));
+    flags.extend(guard(model).map(|(word, role)| styled(role, word)));
     flags.extend(at_work(state).map(|(text, role)| styled(role, text)));
 
     // The fullest form that fits is shown. Flags and the link are in each.
@@ -143,9 +144,12 @@ fn put_clusters(pen: &mut LineBuilder<'_>, model: &Model, shown: ShownClusters) 
         } else {
             pen.put(StyleRole::Dim, &clean(cluster.title()));
         }
-        let (role, text) =
-            if shown == ShownClusters::Active { (StyleRole::Dim, clean(&cluster.endpoint)) } else { sign.brief() };
-        pen.gap(1).put(role, &text);
+        if shown != ShownClusters::Active {
+            let (role, text) = sign.brief();
+            pen.gap(1).put(role, &text);
+        } else if model.tour.is_none() {
+            pen.gap(1).put(StyleRole::Dim, &clean(&cluster.endpoint));
+        }
         ends.push((id, room - pen.room()));
         gap = GAP - 1;
     }

@@ -76,7 +76,7 @@ impl PlannedGate {
                 Some(format!("switch the primary over from {}; writes pause briefly{watch}", name.unwrap_or_default()))
             }
             Self::Leader { leader } => Some(format!(
-                "wait until {} leads again; Patroni is asked by exec or a short job",
+                "wait until {} leads again; Patroni is asked by exec or a helper service",
                 clean(&leader.member)
             )),
             Self::Probe(probe) if step.canary().is_none() => {

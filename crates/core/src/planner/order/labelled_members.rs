@@ -32,7 +32,7 @@ fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down
     let after =
         (asks && one.how == How::Restart).then(|| format!("once restarted, it must keep passing `{READY_LABEL}`"));
     let rules: Vec<String> = before.into_iter().chain(after).collect();
-    let message = format!("{}. The commands run by exec or a short job", rules.join("; "));
+    let message = format!("{}. The commands run by exec or a helper service", rules.join("; "));
     Finding::new(Severity::Info, Code::MemberOrder, member_of(one.service), message)
 }
 

@@ -287,9 +287,9 @@ fn rule_in_words(
         }
     };
     let reach = match survey.source {
-        Source::Port => "at its port, and switched over by exec or a short job",
-        Source::Exec => "by exec or a short job",
-        Source::Job | Source::Log => "by short jobs once the change runs; these roles are from the logs",
+        Source::Port => "at its port, and switched over by exec or a helper service",
+        Source::Exec => "by exec or a helper service",
+        Source::Job | Source::Log => "by helper services once the change runs; these roles are from the logs",
     };
     Finding::new(Severity::Info, Code::MemberOrder, subject, format!("{rule}. Patroni is asked {reach}"))
 }

@@ -1,5 +1,7 @@
-//! `pinnace demo`: the console on a simulated swarm in this process. On this machine it uses only a
-//! temporary folder, which is deleted at its end.
+//! `pinnace demo`: the console or a shell on simulated swarms in this process. On this machine it uses only a temporary folder,
+//! which is deleted at its end.
+
+pub mod shell;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,11 +14,12 @@ use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
 use pinnace_engine::process::Process;
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryTransport};
 use pinnace_engine::version_manifest::VersionManifestLoader;
-use swarm_sim::{HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside};
+use swarm_sim::{DEMO_CLUSTERS, HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside};
 
-use crate::cli::args::CommonArgs;
+use crate::cli::args::{CommonArgs, DemoArgs};
 use crate::cli::connect::clusters::guard_of;
-use crate::cli::{Exit, Failure, settings, usage};
+use crate::cli::connect::session::CliContext;
+use crate::cli::{Exit, Failure, TestContext, settings, usage};
 use crate::console::{ConsoleCluster, ConsoleSetup};
 
 /// The prefix of the demo's temporary folders; the process id follows it.
@@ -24,57 +27,91 @@ const FOLDER: &str = "pinnace-demo-";
 
 const CONTROL_PLANE: &str = "http://control-plane.demo.example:3000";
 
-/// Opens the console on the demo's clusters.
-pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, Failure> {
+/// Starts the demo's swarms, and opens the console or a shell on them.
+pub async fn run(cli: &CliContext, args: DemoArgs) -> Result<Exit, Failure> {
+    if !args.command.is_empty() {
+        return Err(usage("the demo takes no command", "`pinnace demo --shell` opens a shell whose commands reach the demo"));
+    }
     sweep(&std::env::temp_dir());
     let folder =
         tempfile::Builder::new().prefix(&format!("{FOLDER}{}-", std::process::id())).tempdir().map_err(|error| {
             usage(format!("cannot create a temporary folder: {error}"), "set TMPDIR to a writable folder")
         })?;
-    let (mut config, warnings) = settings(common)?;
-    // The demo's addresses lead into this process.
-    let control_plane = ControlPlaneSettings { url: Some(CONTROL_PLANE.to_owned()), ..ControlPlaneSettings::default() };
-    config.settings.control_planes = vec![control_plane.clone()];
-    let read_only = common.read_only || config.settings.read_only;
-    let mut clusters = Vec::new();
+    let mut swarms = Vec::new();
     for demo in demo_world(outside()).map_err(|why| usage(why, "report this"))? {
         let sim = Sim::start_now(demo.world, 1.0);
         keep_moving(&sim, demo.name);
-        let cluster = cluster(demo.name, &sim, read_only)?.with_control_plane(Some(&control_plane));
-        let guard = guard_of(&config.settings, demo.name, &[], read_only);
-        clusters.push(ConsoleCluster { name: demo.name.to_owned(), cluster, guard, is_open: true });
+        swarms.push((demo.name, sim));
     }
-    let parts = ConsoleSetup {
-        clusters,
-        unusable: Vec::new(),
-        is_named: true,
-        state: Some(folder.path().to_owned()),
-        config,
-        warnings,
-        offset: crate::cli::offset(),
-        record,
-    };
+    let order = in_order(cli.common.context.first().map(String::as_str));
+    swarms.sort_by_key(|(name, _)| order.iter().position(|other| other == name));
+    if args.shell {
+        return shell::run(&cli.out, folder.path(), &swarms).await;
+    }
+    let clusters = swarms.iter().map(|(name, sim)| in_process(name, sim, cli.common.read_only, folder.path()));
+    console(&cli.common, clusters.collect::<Result<_, _>>()?, args.console.record).await
+}
+
+/// Opens the console on the demo's swarms.
+pub async fn console(
+    common: &CommonArgs,
+    swarms: Vec<(String, TestContext)>,
+    record: Option<PathBuf>,
+) -> Result<Exit, Failure> {
+    let (mut config, warnings) = settings(common)?;
+    // The demo's addresses lead to the simulator.
+    let control_plane = ControlPlaneSettings { url: Some(CONTROL_PLANE.to_owned()), ..ControlPlaneSettings::default() };
+    config.settings.control_planes = vec![control_plane.clone()];
+    let read_only = common.read_only || config.settings.read_only;
+    let state = swarms.first().map(|(_, swarm)| swarm.state.clone());
+    let mut clusters = Vec::new();
+    for (name, swarm) in swarms {
+        let guard = guard_of(&config.settings, &name, &[], read_only);
+        let cluster = swarm.cluster.with_control_plane(Some(&control_plane));
+        clusters.push(ConsoleCluster { name, cluster, guard, is_open: true });
+    }
+    clusters.sort_by_key(|cluster| common.context.first() != Some(&cluster.name));
+    let offset = crate::cli::offset();
+    let parts = ConsoleSetup { clusters, unusable: Vec::new(), is_named: true, state, config, warnings, offset, record };
     let shown = crate::console::demo(parts).await;
     crate::cli::console_exit(shown, "run the demo in a terminal")
 }
 
-/// Creates the handle of a simulated swarm and its registries, over connections within the process.
-fn cluster(name: &str, sim: &Arc<Sim>, read_only: bool) -> Result<Cluster, Failure> {
+/// Lists the demo's clusters, the chosen one first.
+fn in_order(chosen: Option<&str>) -> [&'static str; 3] {
+    let mut names = DEMO_CLUSTERS;
+    names.sort_by_key(|name| Some(*name) != chosen);
+    names
+}
+
+/// Reaches a simulated swarm and its registries over connections within the process.
+fn in_process(name: &str, sim: &Arc<Sim>, read_only: bool, folder: &Path) -> Result<(String, TestContext), Failure> {
     let (engine, registry) = (Arc::clone(sim), Arc::clone(sim));
     let host = EngineAddress::Memory(Arc::new(move |_| connect(&engine, ServerKind::Engine(None))));
-    let docker =
-        Docker::new(Endpoint { name: name.to_owned(), host }, read_only)?.used_by(Process::real(Clock::tokio()));
-    let dial = RegistryTransport::Memory(Arc::new(move |uri| {
+    let registries = RegistryTransport::Memory(Arc::new(move |uri| {
         let name = uri.authority().map(ToString::to_string).unwrap_or_default();
         connect(&registry, ServerKind::Registry(Some(name.clone()))).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => RegistryConnectError::NoName(name),
             _ => RegistryConnectError::Refused(name, error.to_string()),
         })
     }));
-    let policy = ConnectionPolicy::default();
+    cluster(name, host, registries, read_only, folder)
+}
+
+fn cluster(
+    name: &str,
+    host: EngineAddress,
+    registries: RegistryTransport,
+    read_only: bool,
+    folder: &Path,
+) -> Result<(String, TestContext), Failure> {
+    let docker =
+        Docker::new(Endpoint { name: name.to_owned(), host }, read_only)?.used_by(Process::real(Clock::tokio()));
+    let registries = RegistryClient::over(registries, ConnectionPolicy::default(), CredentialStore::default());
     // The demo's registry holds the images of the built-in version manifest.
     let versions = VersionManifestLoader::built_in(&format!("{HUB}/pgedge"));
-    Ok(Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default())).with_versions(versions))
+    let cluster = Cluster::over(docker, registries).with_versions(versions);
+    Ok((name.to_owned(), TestContext { cluster, state: folder.to_owned() }))
 }
 
 /// Removes the temporary folders of demos that were killed.

@@ -1,0 +1,106 @@
+//! The demo's shell. Its swarms listen on sockets in the demo's folder, and a variable leads each pinnace in the shell to them.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use pinnace_engine::docker::EngineAddress;
+use pinnace_engine::registry::{RegistryConnectError, RegistryTransport};
+use swarm_sim::{DEMO_CLUSTERS, DEMO_STACK_FILES, ServerKind, Sim, listen_unix};
+use tokio::io::DuplexStream;
+
+use super::{cluster, in_order};
+use crate::cli::args::CommonArgs;
+use crate::cli::{Exit, Failure, TestContext, usage};
+use crate::out::Printer;
+
+/// The socket of the engine that commands use by default. The other sockets lie beside it.
+const VARIABLE: &str = "PINNACE_DEMO";
+/// With these, `docker` would not use the address that it is given.
+const DOCKER_VARIABLES: [&str; 4] = ["DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"];
+/// The bytes that may be on their way to a registry, or from it.
+const PIPE: usize = 64 << 10;
+
+fn engine_socket(folder: &Path, cluster: &str) -> PathBuf {
+    folder.join(format!("{cluster}.sock"))
+}
+
+fn registry_socket(folder: &Path, cluster: &str) -> PathBuf {
+    folder.join(format!("{cluster}-registry.sock"))
+}
+
+/// Runs the user's shell until it ends. Commands use the first of the swarms.
+pub(super) async fn run(out: &Printer, folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> Result<Exit, Failure> {
+    let mut shell = prepare(folder, swarms).map_err(|error| {
+        usage(format!("cannot set up the demo in {}: {error}", folder.display()), "set TMPDIR to a short path")
+    })?;
+    out.say("In this shell, pinnace and docker reach a simulated swarm. Nothing is saved.");
+    out.say("Start with `pinnace status`, or with `pinnace` for the console. `exit` ends the demo.");
+    match shell.status().await {
+        Ok(_) => Ok(Exit::Done),
+        Err(error) => Err(usage(format!("cannot start your shell: {error}"), "set SHELL to its path")),
+    }
+}
+
+fn prepare(folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> io::Result<tokio::process::Command> {
+    for (name, sim) in swarms {
+        listen_unix(Arc::clone(sim), ServerKind::Engine(None), &engine_socket(folder, name))?;
+        listen_unix(Arc::clone(sim), ServerKind::Registry(None), &registry_socket(folder, name))?;
+    }
+    let [programs, work] = ["bin", "work"].map(|name| folder.join(name));
+    std::fs::create_dir(&work)?;
+    for (name, text) in DEMO_STACK_FILES {
+        std::fs::write(work.join(name), text)?;
+    }
+    // After `cargo run`, no pinnace is installed; and an older one would not know the variable.
+    std::fs::create_dir(&programs)?;
+    std::os::unix::fs::symlink(std::env::current_exe()?, programs.join("pinnace"))?;
+    let known = std::env::var_os("PATH").unwrap_or_default();
+    let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&known)));
+
+    let socket = engine_socket(folder, swarms.first().map_or("", |(name, _)| name));
+    let program = std::env::var_os("SHELL").filter(|program| !program.is_empty());
+    let mut shell = tokio::process::Command::new(program.unwrap_or_else(|| "/bin/sh".into()));
+    shell.current_dir(work).env("PATH", path.map_err(io::Error::other)?);
+    shell.env("DOCKER_HOST", format!("unix://{}", socket.display())).env(VARIABLE, socket);
+    for name in DOCKER_VARIABLES {
+        shell.env_remove(name);
+    }
+    Ok(shell)
+}
+
+/// Returns the swarms of the demo in whose shell this process runs; none outside of it.
+///
+/// # Errors
+/// If the command line names any other cluster: whoever tries a command here must not reach a real one.
+pub fn clusters(common: &CommonArgs) -> Result<Vec<(String, TestContext)>, Failure> {
+    let Some(socket) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from) else {
+        return Ok(Vec::new());
+    };
+    let Some(folder) = socket.parent().filter(|_| socket.exists()) else {
+        return Err(usage("the demo of this shell has ended", format!("leave the shell, or unset {VARIABLE}")));
+    };
+    if common.host.is_some() || common.context.iter().any(|name| !DEMO_CLUSTERS.contains(&name.as_str())) {
+        let message = format!("this is the demo's shell, whose clusters are {}", DEMO_CLUSTERS.join(", "));
+        return Err(usage(message, "leave it with `exit` to reach your own"));
+    }
+    let reach = |name: &str| {
+        let registry = registry_socket(folder, name);
+        let registry = RegistryTransport::Memory(Arc::new(move |uri| {
+            let host = uri.authority().map(ToString::to_string).unwrap_or_default();
+            pipe_to(&registry).map_err(|error| RegistryConnectError::Refused(host, error.to_string()))
+        }));
+        cluster(name, EngineAddress::Unix(engine_socket(folder, name)), registry, common.read_only, folder)
+    };
+    in_order(socket.file_stem().and_then(|name| name.to_str())).into_iter().map(reach).collect()
+}
+
+/// Connects to a socket through the kind of pipe that the client of registries takes.
+fn pipe_to(socket: &Path) -> io::Result<DuplexStream> {
+    let stream = std::os::unix::net::UnixStream::connect(socket)?;
+    stream.set_nonblocking(true)?;
+    let mut stream = tokio::net::UnixStream::from_std(stream)?;
+    let (near, mut far) = tokio::io::duplex(PIPE);
+    tokio::spawn(async move { tokio::io::copy_bidirectional(&mut far, &mut stream).await });
+    Ok(near)
+}
