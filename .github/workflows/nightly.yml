@@ -22,7 +22,7 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
-      - run: tests/deny advisories
+      - run: tests/tools/deny advisories
 
   part:
     strategy:

@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install --profile minimal "$RUSTUP_TOOLCHAIN"
       - name: Check licences, sources and known vulnerabilities
-        run: CI=true tests/deny advisories
+        run: CI=true tests/tools/deny advisories
 
   build:
     strategy:

@@ -40,7 +40,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("keymap", &["keymaps"], keymap),
     ("filter", &[], filter),
     ("plan", &[], saved_plan),
-    ("journal", &["tests/journal/v1", "tests/journal/v2", "tests/journal/v3", "tests/journal/v6"], journal),
+    ("journal", &["tests/compatibility/journal/v1", "tests/compatibility/journal/v2", "tests/compatibility/journal/v3", "tests/compatibility/journal/v6"], journal),
     ("engine", &["tests/captures"], answers::engine),
     ("manifest", &[], answers::manifest),
     ("image-config", &[], answers::image_config),
@@ -50,7 +50,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("sample", &[], sample),
     ("task-log", &["tests/captures/running-logs"], task_log),
     ("recording", &[], recording),
-    ("release", &["tests/releases"], release),
+    ("release", &["tests/compatibility/releases"], release),
 ];
 
 /// Reads the log of a task, as that of a crash and as that of a task that runs. No quote has the value of a secret variable.
@@ -85,7 +85,7 @@ fn text(data: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(data)
 }
 
-/// Opens a release with the key and in the place of the samples in `tests/releases`; with `is_plain`, it seals the data first.
+/// Opens a release with the key and in the place of the samples in `tests/compatibility/releases`; with `is_plain`, it seals the data first.
 pub fn open_release(data: &[u8], is_plain: bool) -> Result<ReleaseContent, ReleaseFault> {
     let key = ReleaseKey::parse("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
     let place = ReleasePlace { swarm: "sample", group: &GroupKey::parse("stack/shop").unwrap(), number: 3 };
@@ -94,7 +94,7 @@ pub fn open_release(data: &[u8], is_plain: bool) -> Result<ReleaseContent, Relea
 }
 
 fn release(data: &[u8]) {
-    let genuine = include_bytes!("../releases/v1.sealed");
+    let genuine = include_bytes!("../compatibility/releases/v1.sealed");
     assert_eq!(open_release(data, false).is_ok(), data == genuine);
     // Whoever has the key can seal anything.
     if let Ok(content) = open_release(data, true) {
@@ -247,7 +247,7 @@ fn saved_plan(data: &[u8]) {
     }
 }
 
-/// Reads a stored config, as the files in `tests/journal` have it, or lines of a local log.
+/// Reads a stored config, as the files in `tests/compatibility/journal` have it, or lines of a local log.
 fn journal(data: &[u8]) {
     #[derive(serde::Deserialize)]
     struct Stored {

@@ -22,7 +22,7 @@ import images
 from patroni import docker, wait_for
 
 PROGRAM = os.path.abspath(os.environ["PINNACE"])
-TOOL = pathlib.Path(__file__).resolve().parents[1] / "tool"
+TOOL = pathlib.Path(__file__).resolve().parents[1] / "tools/tool"
 NAME = f"proxy{os.getpid()}"
 PERIOD = 15
 SITES = range(10)

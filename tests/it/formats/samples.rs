@@ -1,4 +1,4 @@
-//! Compatibility of the journal: the files in `tests/journal/` never change and must always be readable.
+//! Compatibility of the journal: the files in `tests/compatibility/journal/` never change and must always be readable.
 
 use std::collections::BTreeMap;
 
@@ -14,23 +14,23 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_engine::journal::LocalLog;
 use serde_json::Value;
 
-const RECORD: &str = include_str!("../../journal/v1/record.json");
-const TICKET: &str = include_str!("../../journal/v1/slot.json");
-const NEWER: &str = include_str!("../../journal/v1/newer.json");
-const SEEN: &str = include_str!("../../journal/v1/seen.json");
-const DRAIN: &str = include_str!("../../journal/v2/drain.json");
-const REMOVAL: &str = include_str!("../../journal/v2/removal.json");
-const REVISION: &str = include_str!("../../journal/v3/revision.json");
-const PATRONI: &str = include_str!("../../journal/v3/patroni.json");
-const DELEGATED: &str = include_str!("../../journal/v3/control-plane.json");
-const PACED: &str = include_str!("../../journal/v3/slot.json");
-const CANARY: &str = include_str!("../../journal/v3/canary.json");
-const HELD: &str = include_str!("../../journal/v3/held.json");
-const GATED: &str = include_str!("../../journal/v4/record.json");
-const ASKING: &str = include_str!("../../journal/v4/slot.json");
-const LABELLED: &str = include_str!("../../journal/v4/labelled.json");
-const STARTED: &str = include_str!("../../journal/v4/start.json");
-const LOG: &str = include_str!("../../journal/v1/log.jsonl");
+const RECORD: &str = include_str!("../../compatibility/journal/v1/record.json");
+const TICKET: &str = include_str!("../../compatibility/journal/v1/slot.json");
+const NEWER: &str = include_str!("../../compatibility/journal/v1/newer.json");
+const SEEN: &str = include_str!("../../compatibility/journal/v1/seen.json");
+const DRAIN: &str = include_str!("../../compatibility/journal/v2/drain.json");
+const REMOVAL: &str = include_str!("../../compatibility/journal/v2/removal.json");
+const REVISION: &str = include_str!("../../compatibility/journal/v3/revision.json");
+const PATRONI: &str = include_str!("../../compatibility/journal/v3/patroni.json");
+const DELEGATED: &str = include_str!("../../compatibility/journal/v3/control-plane.json");
+const PACED: &str = include_str!("../../compatibility/journal/v3/slot.json");
+const CANARY: &str = include_str!("../../compatibility/journal/v3/canary.json");
+const HELD: &str = include_str!("../../compatibility/journal/v3/held.json");
+const GATED: &str = include_str!("../../compatibility/journal/v4/record.json");
+const ASKING: &str = include_str!("../../compatibility/journal/v4/slot.json");
+const LABELLED: &str = include_str!("../../compatibility/journal/v4/labelled.json");
+const STARTED: &str = include_str!("../../compatibility/journal/v4/start.json");
+const LOG: &str = include_str!("../../compatibility/journal/v1/log.jsonl");
 
 struct Config {
     name: String,
@@ -180,7 +180,7 @@ fn format_4_has_the_gates_of_clusters() {
 
 #[test]
 fn the_labels_of_a_node_keep_their_keys_and_their_id() {
-    let written = config(include_str!("../../journal/v5/node-labels.json"));
+    let written = config(include_str!("../../compatibility/journal/v5/node-labels.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (5, record.plan.id.clone()));
@@ -264,7 +264,7 @@ fn what_was_seen() {
 #[tokio::test]
 async fn a_machines_notes() {
     let home = tempfile::tempdir().unwrap();
-    std::fs::write(home.path().join("swarm.jsonl"), include_str!("../../journal/v1/disk.jsonl")).unwrap();
+    std::fs::write(home.path().join("swarm.jsonl"), include_str!("../../compatibility/journal/v1/disk.jsonl")).unwrap();
     let loaded = LocalLog::new(home.path(), "swarm", true).load().await.unwrap();
     assert_eq!((loaded.events.len(), loaded.warnings), (8, vec![]));
     assert_eq!(local_log::sightings(&loaded.events)[&storefront()].len(), 1);
@@ -301,7 +301,7 @@ fn what_a_newer_pinnace_made_is_shown_and_left_alone() {
 
 #[test]
 fn a_deploy_keeps_its_keys_and_its_id() {
-    let written = config(include_str!("../../journal/v5/deploy.json"));
+    let written = config(include_str!("../../compatibility/journal/v5/deploy.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (5, record.plan.id.clone()));
@@ -310,7 +310,7 @@ fn a_deploy_keeps_its_keys_and_its_id() {
 
 #[test]
 fn a_rebuilt_image_keeps_the_ids_of_both_builds() {
-    let written = config(include_str!("../../journal/v7/rebuilt.json"));
+    let written = config(include_str!("../../compatibility/journal/v7/rebuilt.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (7, record.plan.id.clone()));
@@ -320,7 +320,7 @@ fn a_rebuilt_image_keeps_the_ids_of_both_builds() {
 
 #[test]
 fn a_deploy_with_a_job_keeps_what_it_expects() {
-    let written = config(include_str!("../../journal/v6/deploy.json"));
+    let written = config(include_str!("../../compatibility/journal/v6/deploy.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (6, record.plan.id.clone()));
@@ -330,7 +330,7 @@ fn a_deploy_with_a_job_keeps_what_it_expects() {
 
 #[test]
 fn a_deploy_keeps_its_site_its_early_removal_and_the_host_of_its_probe() {
-    let written = config(include_str!("../../journal/v8/verified.json"));
+    let written = config(include_str!("../../compatibility/journal/v8/verified.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (8, record.plan.id.clone()));
@@ -341,7 +341,7 @@ fn a_deploy_keeps_its_site_its_early_removal_and_the_host_of_its_probe() {
 
 #[test]
 fn a_finished_update_keeps_its_step() {
-    let written = config(include_str!("../../journal/v9/finished.json"));
+    let written = config(include_str!("../../compatibility/journal/v9/finished.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (9, record.plan.id.clone()));
@@ -351,7 +351,7 @@ fn a_finished_update_keeps_its_step() {
 #[test]
 fn an_instance_of_pgedge_keeps_its_gates() {
     use pinnace_core::plan::PlannedGate::{Cancel, Patroni, Replication};
-    let written = config(include_str!("../../journal/v10/db-node.json"));
+    let written = config(include_str!("../../compatibility/journal/v10/db-node.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
     assert_eq!((record.v, identity(&record.plan)), (10, record.plan.id.clone()));

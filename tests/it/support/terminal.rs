@@ -15,7 +15,7 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 /// A sign that the console never draws.
 pub const SMUDGE: &str = "¤";
 
-/// The least time for which anything is awaited. Only failures reach it: how soon a screen follows is for `tests/bench`.
+/// The least time for which anything is awaited. Only failures reach it: how soon a screen follows is for `tests/bench/bench`.
 const LEAST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A program in a terminal.

@@ -84,7 +84,7 @@ async fn a_saved_plan_and_the_journal_keep_them() {
 #[test]
 fn no_sample_of_the_journal_is_printed_with_one() {
     let mut stored = 0;
-    for file in project_files().iter().filter(|file| file.starts_with("tests/journal/")) {
+    for file in project_files().iter().filter(|file| file.starts_with("tests/compatibility/journal/")) {
         let sample: Value = serde_json::from_str(&read(file).unwrap()).unwrap_or_default();
         stored += hashes(&sample.to_string()).len();
         let printed = without_spec_hashes(&sample).to_string();

@@ -4,7 +4,7 @@ import os
 import statistics
 import sys
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 OPTIONS = argparse.Namespace(program="", baseline=None, turns=7)
 MISSED = "MISSED"
 

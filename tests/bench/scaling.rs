@@ -21,7 +21,7 @@ use pinnace_tui::msg::{ArrivedMsg, Msg};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-#[path = "../crates/tui/tests/it/fixture.rs"]
+#[path = "../../crates/tui/tests/it/fixture.rs"]
 #[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 

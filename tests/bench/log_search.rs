@@ -1,5 +1,5 @@
 //! How long a key of a search takes in a log of 100,000 lines, from the key to the frame that shows it; it has to be
-//! painted within 50 ms. `cargo bench -p pinnace-tui --bench log_search`.
+//! painted within 50 ms. `cargo bench --bench log_search`.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 
@@ -10,7 +10,7 @@ use pinnace_tui::msg::{ArrivedMsg, Msg};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-#[path = "../tests/it/fixture.rs"]
+#[path = "../../crates/tui/tests/it/fixture.rs"]
 #[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 
