@@ -5,31 +5,37 @@ use std::fmt::Write as _;
 use pinnace_core::finding::{Code, Finding};
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::wire::v1;
-use pinnace_tui::action::KeyContext;
+use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::config::Keymap;
 
 use crate::sources::{project_files, read, root};
 
-/// Returns a table of keys for each section of the keymap.
+/// Returns a table of keys for each section of the keymap, and one of those that several sections have.
 fn keys() -> String {
+    const HEAD: &str = "| keys | action | what it does |\n|---|---|---|\n";
     let (keymap, warnings) = Keymap::load("default", &[]);
     assert_eq!(warnings, []);
     let rows = keymap.table();
+    let (shared, own): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.contexts.len() > 1);
+    let line = |keys: &[String], action: Action| format!("| `{}` | {} | {} |\n", keys.join("` `"), action.name(), action.help());
     let mut text = String::new();
     for context in KeyContext::ALL {
-        let _ = writeln!(
-            text,
-            "## `{}`\n\n{}\n\n| keys | action | what it does |\n|---|---|---|",
-            context.name(),
-            context.help()
-        );
-        for row in rows.iter().filter(|row| row.contexts.contains(context)) {
-            let keys: Vec<String> = row.keys.iter().map(|keys| format!("`{keys}`")).collect();
-            let _ = writeln!(text, "| {} | {} | {} |", keys.join(" "), row.action.name(), row.action.help());
+        let _ = writeln!(text, "## `{}`\n\n{}\n", context.name(), context.help());
+        let table: String =
+            own.iter().filter(|row| row.contexts.contains(context)).map(|row| line(&row.keys, row.action)).collect();
+        if !table.is_empty() {
+            let _ = writeln!(text, "{HEAD}{table}");
         }
-        text.push('\n');
+        let mut others = Vec::new();
+        for row in shared.iter().filter(|row| row.contexts.contains(context)) {
+            others.push(format!("`{}` {}", row.keys[0], row.action.name()));
+        }
+        if !others.is_empty() {
+            let _ = writeln!(text, "[Shared keys](#shared-keys): {}.\n", others.join(", "));
+        }
     }
-    text
+    let table: String = shared.iter().map(|row| line(&row.keys, row.action)).collect();
+    format!("{text}## Shared keys\n\n{HEAD}{table}\n")
 }
 
 /// Checks the block between two markers of a document, or rewrites it.

@@ -71,33 +71,58 @@ fn described_options(help: &str) -> Vec<(&str, String)> {
     all
 }
 
+/// An argument or an option, with its description.
+type OptionRow<'a> = (&'a str, String);
+
+fn option_table(rows: &[OptionRow<'_>]) -> String {
+    let mut text = if rows.is_empty() { String::new() } else { "| option | meaning |\n|---|---|\n".to_owned() };
+    for (name, description) in rows {
+        let _ = writeln!(text, "| `{}` | {} |", name.replace('|', "\\|"), description.replace('|', "\\|"));
+    }
+    if rows.is_empty() { text } else { text + "\n" }
+}
+
+/// Returns the options that several commands have, each with its most frequent meaning.
+fn shared_options<'a>(rows: impl Iterator<Item = OptionRow<'a>>) -> Vec<OptionRow<'a>> {
+    let mut counts: BTreeMap<&str, BTreeMap<OptionRow<'a>, usize>> = BTreeMap::new();
+    for row in rows.filter(|(name, _)| name.starts_with('-')) {
+        *counts.entry(flags(row.0).next().unwrap()).or_default().entry(row).or_default() += 1;
+    }
+    let usual = counts.into_values().filter_map(|meanings| meanings.into_iter().max_by_key(|(_, count)| *count));
+    usual.filter(|(_, count)| *count > 1).map(|(row, _)| row).collect()
+}
+
 #[test]
 fn the_reference_has_every_option_of_each_command() {
-    let commands = commands("");
-    let common = described_options(&commands[""]);
+    let mut commands = commands("");
+    let program = commands[""].clone();
+    commands.retain(|_, help| !help.contains("<COMMAND>"));
+    let common = described_options(&program);
+    let own = |path: &str| {
+        let mut rows = described_options(&commands[path]);
+        assert!(options(&commands[path]).iter().all(|flag| rows.iter().any(|(name, _)| name.contains(flag))), "{path}");
+        rows.retain(|(name, _)| path.is_empty() || common.iter().all(|(shared, _)| shared != name));
+        rows
+    };
+    let shared = shared_options(commands.keys().flat_map(|path| own(path)));
     let mut text = String::new();
-    for (path, help) in commands.iter().filter(|(_, help)| !help.contains("<COMMAND>")) {
+    for (path, help) in &commands {
         let usage = help.lines().find_map(|line| line.strip_prefix("Usage: ")).unwrap();
         let what = help.split("\n\n").next().unwrap();
         let _ = writeln!(text, "## {}\n\n{what}.\n\n```text\n{usage}\n```\n", format!("pinnace {path}").trim());
 
-        let mut rows = described_options(help);
-        assert!(options(help).iter().all(|flag| rows.iter().any(|(name, _)| name.contains(flag))), "{path}");
-        if !path.is_empty() {
-            rows.retain(|(name, _)| common.iter().all(|(shared, _)| shared != name));
-        }
-        if !rows.is_empty() {
-            text += "| option | meaning |\n|---|---|\n";
-            for (name, description) in rows {
-                let _ = writeln!(text, "| `{}` | {} |", name.replace('|', "\\|"), description.replace('|', "\\|"));
-            }
-            text.push('\n');
+        let (listed_below, rows): (Vec<_>, Vec<_>) = own(path).into_iter().partition(|row| shared.contains(row));
+        text += &option_table(&rows);
+        if !listed_below.is_empty() {
+            let names: Vec<&str> = listed_below.iter().filter_map(|(name, _)| flags(name).next()).collect();
+            let _ = writeln!(text, "[Shared options](#shared-options): `{}`.\n", names.join("`, `"));
         }
         if let Some((_, rest)) = help.split_once("\nExamples:\n") {
             let examples: Vec<&str> = rest.lines().map_while(|line| line.strip_prefix("  ")).collect();
             let _ = writeln!(text, "```text\n{}\n```\n", examples.join("\n"));
         }
     }
+    let _ = write!(text, "## Shared options\n\n{}", option_table(&shared));
     super::docs::block("docs/reference/commands.md", "commands", &text);
 }
 

@@ -75,6 +75,11 @@ fn the_engine_has_no_circles_of_modules() {
     assert_no_circles("crates/engine/src");
 }
 
+#[test]
+fn the_simulator_has_no_circles_of_modules() {
+    assert_no_circles("crates/swarm-sim/src");
+}
+
 /// The subjects of core, from the bottom.
 const FLOORS: [&str; 23] = [
     "text",

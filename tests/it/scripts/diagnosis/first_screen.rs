@@ -6,9 +6,11 @@ mod svg;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use pinnace_tui::config::{StyleRole, Theme};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
 
-use super::demo_world::{cluster, demo};
+use super::demo_world::demo;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
@@ -33,37 +35,58 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
     assert!(place(&desk, "likely: its own deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
     compare_picture("demo", &desk);
 
-    let mut frames = vec![(desk.buffer(), 4)];
+    // The animation has one incident, so the demo's other one is over.
+    operator.run(&["rollback", "support", "--ack"]).await.exit(0);
+    desk.wait("one incident", 600, |text| text.contains("1 of 18 needs attention") && !text.contains("up-again")).await;
+    let mut frames = vec![(captioned(&desk, "", "A service crashes, and the pane says why."), 4)];
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
-    frames.push((desk.buffer(), 3));
+    frames.push((captioned(&desk, "R", "plans the rollback. Nothing has changed yet."), 3));
     desk.press("a");
     for (stage, seconds) in [("starting on", 1), ("watching", 1), ("Done.", 2)] {
         desk.wait(stage, 60, |text| text.contains(stage)).await;
-        frames.push((desk.buffer(), seconds));
+        frames.push((captioned(&desk, "a", "applies it, and watches the new task."), seconds));
     }
     desk.press("esc");
-    desk.wait("the healthy service", 30, |text| text.contains("● ok ┤") && text.contains("ready to serve")).await;
-    frames.push((desk.buffer(), 4));
+    let is_green = |text: &str| text.contains("18 services healthy") && text.contains("ready to serve");
+    desk.wait("the healthy swarm", 120, is_green).await;
+    assert!(!desk.text().contains('✖'), "{}", desk.text());
+    frames.push((captioned(&desk, "esc", "returns to the list."), 4));
     let terminal = Style::new().fg(Color::Rgb(0xdd, 0xdd, 0xdd)).bg(Color::Rgb(0x16, 0x18, 0x1d));
     compare_file("demo-incident", &svg::animation(&frames, terminal));
 }
 
+/// Returns the screen, and below it the key that was pressed last.
+fn captioned(desk: &Desk, key: &str, text: &str) -> Buffer {
+    let mut buffer = desk.buffer();
+    buffer.resize(Rect { height: buffer.area.height + 2, ..buffer.area });
+    let key = if key.is_empty() { String::new() } else { format!("  {key}  ") };
+    let (y, bold) = (buffer.area.height - 1, Style::new().add_modifier(Modifier::BOLD));
+    let pressed = bold.fg(Color::Rgb(0x16, 0x18, 0x1d)).bg(Color::Rgb(0xff, 0xd7, 0x5f));
+    let (x, _) = buffer.set_stringn(24, y, key, usize::MAX, pressed);
+    buffer.set_string(x + 1, y, text, bold);
+    buffer
+}
+
 #[tokio::test(start_paused = true)]
-async fn the_screenshots_of_the_readme_show_a_pin_with_a_manifest_warning() {
-    let (_swarm, operator) = cluster(2, "mgr-1");
-    let mut desk = Desk::over(&[("data", &operator.given)], (100, 20), "");
-    desk.wait("the database", 10, |text| text.contains("storefront")).await;
-    desk.idle(3).await;
-    desk.press("down p");
+async fn the_screenshots_of_the_readme_show_the_pins_of_a_stack() {
+    let (_swarm, operator) = demo();
+    let mut desk = arrive(&operator, (100, 24)).await;
+    desk.press("p");
     desk.wait("the table", 10, |text| text.contains("enter edit")).await;
-    desk.press("home down");
-    desk.press("enter");
-    desk.key_in("17.10-spock5.0.10-debug-1");
-    desk.wait("its checks", 10, |text| text.contains("Exists")).await;
-    desk.press("enter");
-    desk.idle(3).await;
-    place(&desk, "! Not the manifest image for 17.10_5");
+    for (service, tag) in [("proxy", "1.27.1"), ("web", "1.32.0"), ("worker", "2.8.2")] {
+        while !desk.lines().iter().any(|line| line.contains('▌') && line.contains(&format!(" {service} "))) {
+            let before = desk.text();
+            desk.press("down");
+            assert_ne!(desk.text(), before, "no row of {service}");
+        }
+        desk.press("enter");
+        desk.key_in(tag);
+        desk.idle(3).await;
+        desk.press("enter");
+        desk.idle(3).await;
+    }
+    place(&desk, "✓ fits");
     compare_picture("demo-pins", &desk);
 }
 
