@@ -16,7 +16,7 @@ from shop import builds
 
 MANUAL = (pathlib.Path(__file__).resolve().parents[2] / "docs/concepts/deploys.md").read_text()
 STACK = f"month{os.getpid()}"
-COMMAND = next(shlex.split(line) for line in MANUAL.splitlines() if line.startswith("pinnace deploy shop") and "--timeout" in line)
+COMMAND = next(shlex.split(line) for line in MANUAL.splitlines() if line.startswith("pinnace deploy -c stack.yml shop") and "--timeout" in line)
 PROGRAM = os.path.abspath(os.environ["PINNACE"])
 
 
@@ -36,7 +36,7 @@ class Month:
         (home / "stack.yml").write_text(stack.replace("    deploy:\n", "    dns: [127.0.0.1]\n    deploy:\n      endpoint_mode: dnsrr\n"))
         (home / "prod.env").write_text(variables)
         environment = {**os.environ, "TAG": tag, "XDG_STATE_HOME": str(home), "XDG_CONFIG_HOME": str(home)}
-        return subprocess.Popen([PROGRAM, "deploy", STACK, *COMMAND[3:]], cwd=home, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        return subprocess.Popen([PROGRAM, *COMMAND[1:4], STACK, *COMMAND[5:]], cwd=home, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def expect(self, what, pipeline, code, serves, schema, says=""):
         output = pipeline.communicate()[0]

@@ -136,7 +136,7 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
 
 #[test]
 fn the_manual_has_each_limit() {
-    let manual = crate::sources::read("docs/reference/configuration.md").unwrap();
+    let manual = crate::sources::read("docs/reference/limits.md").unwrap();
     for (kind, name) in FileKind::ALL {
         let row = format!("| {name} | {} |", size(kind.limit()));
         assert!(manual.contains(&row), "{row}");
