@@ -99,7 +99,8 @@ pub fn keep_moving(sim: &Arc<Sim>, cluster: &str) {
 mod tests {
     use super::*;
     use crate::demo_world;
-    use crate::world::model::{RolloutPhase, SECOND, TaskState};
+    use crate::world::model::{RolloutPhase, TaskState};
+    use crate::world::time::SECOND;
 
     /// Returns the services with too few running tasks, a paused update, or a crash just now.
     fn trouble(world: &World) -> Vec<String> {

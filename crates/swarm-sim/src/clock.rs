@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::world::model::Nanos;
+use super::world::time::Nanos;
 
 /// A clock that starts at a given simulated time and runs at a given speed relative to tokio's clock.
 #[derive(Clone, Copy, Debug)]

@@ -2,7 +2,7 @@
 
 use super::scenario::Scenario;
 use super::world::World;
-use super::world::model::Nanos;
+use super::world::time::Nanos;
 
 /// Host of the registry that all demo images come from.
 pub const HUB: &str = "registry.demo.example";
@@ -53,7 +53,8 @@ mod tests {
 
     use super::*;
     use crate::world::images::reference;
-    use crate::world::model::{RolloutPhase, SECOND};
+    use crate::world::model::RolloutPhase;
+    use crate::world::time::SECOND;
 
     fn image(repository: &str, tag: &str) -> String {
         format!("{HUB}/{repository}:{tag}")

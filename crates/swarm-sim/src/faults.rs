@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::world::model::{Nanos, NodeDefect, SECOND};
+use super::world::model::NodeDefect;
+use super::world::time::{Nanos, SECOND};
 use super::world::{ApiError, DelayedWrite, World, edit_service};
 
 /// A fault, or the end of one.

@@ -38,8 +38,8 @@ pub use scenario::{Scenario, merge_spec, outside};
 pub use serve::{ServerKind, connect, listen_tcp, listen_unix};
 pub use synthetic::{WorldSize, world as synthetic_world};
 pub use world::images::{Behaviour, Manifest, OCI_INDEX, OCI_MANIFEST, Recipe, digest, reference};
-pub use world::model::{Config, Nanos, Node, RolloutPhase, Service};
-pub use world::time::parse as parse_time;
+pub use world::model::{Config, Node, RolloutPhase, Service};
+pub use world::time::{Nanos, parse as parse_time};
 pub use world::{
     AfterCrash, ConfigOrSecret, Dependency, Engine, LogStyle, Patroni, ServiceUpdate, Spec, World, edit_service,
 };
@@ -147,7 +147,7 @@ async fn drive(sim: Weak<Sim>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::model::SECOND;
+    use crate::world::time::SECOND;
 
     #[tokio::test]
     async fn the_time_that_a_world_took_to_build_is_not_missing_on_its_clock() {

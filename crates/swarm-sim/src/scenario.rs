@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::faults::PlannedFault;
-use super::world::model::{Nanos, SECOND};
+use super::world::time::{Nanos, SECOND};
 use super::world::{Engine, World};
 use expand::IncludeReader;
 use images::{DocumentText, ImageText, RegistryText, RemovedManifestText, SeesText, TagText};

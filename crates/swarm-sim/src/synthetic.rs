@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::world::World;
 use super::world::images::Recipe;
-use super::world::model::{Nanos, SECOND};
+use super::world::time::{Nanos, SECOND};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WorldSize {

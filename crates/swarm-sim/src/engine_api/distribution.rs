@@ -10,7 +10,7 @@ use crate::Sim;
 use crate::faults::Misbehaviour;
 use crate::http::Body;
 use crate::world::images::{ImageReference, Manifest, reference};
-use crate::world::model::{Nanos, SECOND};
+use crate::world::time::{Nanos, SECOND};
 use crate::world::{ApiError, PullError, World};
 
 /// Go's error text for a server that did not answer in time.

@@ -9,7 +9,7 @@ use super::EngineCall;
 use super::filters::Filters;
 use crate::Sim;
 use crate::http::{Body, respond, stream};
-use crate::world::model::Nanos;
+use crate::world::time::Nanos;
 use crate::world::{ApiError, Event};
 
 const KNOWN: &[&str] = &[

@@ -11,8 +11,8 @@ use http::Response;
 use super::EngineCall;
 use crate::Sim;
 use crate::http::{Body, respond, stream};
-use crate::world::model::{Id, Nanos, NodeState, SECOND, Task};
-use crate::world::time::rfc3339;
+use crate::world::model::{Id, NodeState, Task};
+use crate::world::time::{Nanos, SECOND, rfc3339};
 use crate::world::{ApiError, LogLine, World};
 
 /// The query parameters of a log request.

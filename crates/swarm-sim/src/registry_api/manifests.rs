@@ -8,7 +8,7 @@ use super::super::http::{Body, HttpRequest, full_body, respond};
 use super::super::world::images::{
     DOCKER_LIST, DOCKER_MANIFEST, Manifest, OCI_INDEX, OCI_MANIFEST, Registry, digest as digest_of,
 };
-use super::super::world::model::Nanos;
+use super::super::world::time::Nanos;
 use super::{error, header};
 
 /// Returns true if the `Accept` header lists the media type. Without the header, a registry falls back to schema 1.

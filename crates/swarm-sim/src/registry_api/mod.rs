@@ -20,7 +20,7 @@ use super::faults::Misbehaviour;
 use super::http::{Body, HttpRequest, ResponseResult, full_body, respond, stream};
 use super::world::World;
 use super::world::images::Registry;
-use super::world::model::Nanos;
+use super::world::time::Nanos;
 
 /// The page size of tag lists without the parameter `n`.
 const PAGE: usize = 100;

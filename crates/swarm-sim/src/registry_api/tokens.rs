@@ -5,8 +5,7 @@ use serde_json::json;
 
 use super::super::http::{Body, HttpRequest, full_body, pairs, respond};
 use super::super::world::images::{Registry, digest};
-use super::super::world::model::{Nanos, SECOND};
-use super::super::world::time::rfc3339;
+use super::super::world::time::{Nanos, SECOND, rfc3339};
 
 /// Lifetime of a token, in seconds.
 const GOOD: u64 = 300;

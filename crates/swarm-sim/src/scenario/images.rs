@@ -11,7 +11,8 @@ use crate::world::images::{
     AnnotationTarget, Behaviour, Compression, FileContent, ImageReference, LayerFiles, RateLimit, Recipe, RecipeConfig,
     base, fits, reference,
 };
-use crate::world::model::{Nanos, ServedFile};
+use crate::world::model::ServedFile;
+use crate::world::time::Nanos;
 use crate::world::{PullError, PullOverride, World, time};
 
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -4,8 +4,8 @@ use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde::Deserialize;
 
 use crate::faults::nanos;
-use crate::world::model::Nanos;
 use crate::world::time;
+use crate::world::time::Nanos;
 
 /// A time: RFC 3339, a date, or relative to the start, `40m ago`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

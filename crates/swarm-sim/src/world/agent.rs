@@ -1,7 +1,8 @@
 //! The node agent: how a node accepts, prepares, starts, watches and stops its tasks.
 
 use super::images::Behaviour;
-use super::model::{Container, Id, MILLI, Nanos, NodeDefect, NodeState, SECOND, Task, TaskState};
+use super::model::{Container, Id, NodeDefect, NodeState, Task, TaskState};
+use super::time::{MILLI, Nanos, SECOND};
 use super::{Timer, World};
 
 /// The time from the stop order until a container that obeys at once is reported as stopped.

@@ -5,8 +5,9 @@
 use serde_json::Value;
 
 use super::images::Behaviour;
-use super::model::{Nanos, SECOND, Task, TaskState};
+use super::model::{Task, TaskState};
 use super::patroni::order_in;
+use super::time::{Nanos, SECOND};
 use super::{ApiError, World, list};
 
 /// The time from the start of a member until it has joined.

@@ -2,7 +2,8 @@
 
 use super::dependencies::{Dependency, LogStyle};
 use super::images::Behaviour;
-use super::model::{Id, Nanos, NodeDefect, SECOND, Task, TaskState};
+use super::model::{Id, NodeDefect, Task, TaskState};
+use super::time::{Nanos, SECOND};
 use super::{ApiError, Timer, World};
 
 /// How long a program retries. It outlasts the gap of an update, but not the default delay of a restart.

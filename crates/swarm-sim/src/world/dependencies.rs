@@ -77,7 +77,7 @@ impl World {
         let end = if task.is_alive() { self.now } else { task.since };
         let done = task.started.zip(number(&task.spec, "SIM_STARTS"));
         let is_server = variable(&task.spec, "SIM_BEHAVIOUR").is_none_or(|behaviour| !behaviour.starts_with("exit"));
-        is_server && done.is_some_and(|(started, seconds)| end >= started + seconds * super::model::SECOND)
+        is_server && done.is_some_and(|(started, seconds)| end >= started + seconds * super::time::SECOND)
     }
 
     /// Returns what a task logs because it cannot reach the service that it uses; `None` if it can, or uses none.
@@ -93,7 +93,7 @@ impl World {
             for server in self.tasks_of(&service.id).filter(|server| server.state == TaskState::Running) {
                 let has_port = variable(&server.spec, "PORT").is_none_or(|own| own == port);
                 let has_started =
-                    self.now >= server.since + number(&server.spec, "SIM_STARTS").unwrap_or(0) * super::model::SECOND;
+                    self.now >= server.since + number(&server.spec, "SIM_STARTS").unwrap_or(0) * super::time::SECOND;
                 if server.is_listening && has_started && has_port && self.behaviour(server) != Behaviour::Answers(0) {
                     return None;
                 }

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::json;
 
-use super::model::{Id, Nanos, SECOND};
+use super::model::Id;
+use super::time::{Nanos, SECOND};
 
 /// Number of events kept.
 const KEPT: usize = 256;

@@ -2,7 +2,8 @@
 
 use super::World;
 use super::images::Behaviour;
-use super::model::{Id, Nanos, SECOND, Task, TaskSlot, TaskState};
+use super::model::{Id, Task, TaskSlot, TaskState};
+use super::time::{Nanos, SECOND};
 
 /// The length at which the engine cuts a line into pieces, in bytes.
 const PIECE: usize = 16 << 10;
@@ -136,7 +137,7 @@ mod tests {
 
     use super::super::ServiceUpdate;
     use super::super::images::Recipe;
-    use super::super::model::SECOND;
+    use super::super::time::SECOND;
     use super::*;
 
     /// Runs a crashing image, replaces it with a good one, and returns the log of each task, oldest task first.

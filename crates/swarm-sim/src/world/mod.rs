@@ -49,7 +49,7 @@ pub use events::{Event, EventLog};
 pub use id::Rng;
 use images::Registries;
 pub use logs::LogLine;
-use model::{Config, Id, MILLI, Nanos, Network, Node, Service, Task, TaskSlot};
+use model::{Config, Id, Network, Node, Service, Task, TaskSlot};
 pub use patroni::{AfterCrash, Patroni};
 pub use pull::{PullError, PullOverride};
 use restart::{RestartCount, RestartDelay};
@@ -57,6 +57,7 @@ use rollout::Rollout;
 pub use services::{RegistryAuthFrom, ServiceUpdate};
 pub use services_change::{DelayedWrite, edit_service};
 pub use spec::{ServiceMode, Spec, list};
+use time::{MILLI, Nanos};
 
 /// A refused command: the engine's HTTP status and message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -317,8 +318,9 @@ mod tests {
 
     use super::World;
     use super::images::Recipe;
-    use super::model::{NodeState, SECOND, TaskState};
+    use super::model::{NodeState, TaskState};
     use super::services::ServiceUpdate;
+    use super::time::SECOND;
 
     fn world() -> World {
         let mut world = World::new(3, 1_795_000_000 * SECOND);

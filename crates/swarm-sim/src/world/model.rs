@@ -7,14 +7,10 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::spec::Spec;
+use super::time::Nanos;
 
 /// Id of an object, as the engine formats it.
 pub type Id = Arc<str>;
-/// Nanoseconds: a time since the Unix epoch, or a duration.
-pub type Nanos = u64;
-
-pub const MILLI: Nanos = 1_000_000;
-pub const SECOND: Nanos = 1_000_000_000;
 
 /// The state of a task, in the engine's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -147,6 +143,12 @@ impl Task {
     /// Returns true if the task should keep running or complete.
     pub fn is_wanted(&self) -> bool {
         self.desired <= TaskState::Running || self.desired == TaskState::Complete
+    }
+
+    /// Returns the address that the task has in a network.
+    pub(super) fn address(&self) -> Option<String> {
+        let [first, .., third, fourth] = self.id.as_bytes() else { return None };
+        Some(format!("10.{first}.{third}.{fourth}"))
     }
 
     /// Returns the node that the engine names: that of a global task already before the scheduler confirms it.

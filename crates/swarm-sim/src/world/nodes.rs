@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::model::{Id, MILLI, Nanos, Node, NodeState, SECOND, TaskState};
+use super::model::{Id, Node, NodeState, TaskState};
+use super::time::{MILLI, Nanos, SECOND};
 use super::{ApiError, PendingEvent, ServiceMode, Timer, World, configs};
 
 /// The time from a lost link until the managers report `down`.

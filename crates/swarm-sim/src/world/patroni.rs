@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use super::World;
 use super::images::Behaviour;
-use super::model::{Id, MILLI, Nanos, SECOND, Service, Task, TaskState};
+use super::model::{Id, Service, Task, TaskState};
+use super::time::{MILLI, Nanos, SECOND};
 
 /// The time from the start of a replica until it streams.
 const CONNECTS: Nanos = 3 * SECOND;
@@ -265,7 +266,7 @@ impl World {
             .find(|task| {
                 let own =
                     variable(task, "SIM_PORT").unwrap_or(if pgedge_scope(task).is_some() { "8888" } else { "8008" });
-                (super::probes::address(task).as_deref() == Some(host) && own == port)
+                (task.address().as_deref() == Some(host) && own == port)
                     || self.published_port(task, host, port).is_some_and(|target| Ok(target) == own.parse())
             })
     }

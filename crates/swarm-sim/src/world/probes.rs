@@ -9,9 +9,8 @@ use super::model::{Task, TaskState};
 
 /// Returns the address of a task in its networks; a member of Patroni always has one.
 pub(super) fn address(task: &Task) -> Option<String> {
-    let [first, .., third, fourth] = task.id.as_bytes() else { return None };
     let has_network = task.spec.value.pointer("/TaskTemplate/Networks/0").is_some() && task.is_alive();
-    (has_network || super::patroni::scope(task).is_some()).then(|| format!("10.{first}.{third}.{fourth}"))
+    task.address().filter(|_| has_network || super::patroni::scope(task).is_some())
 }
 
 impl World {

@@ -9,8 +9,9 @@ use serde_json::Value;
 
 use super::World;
 use super::images::{Behaviour, ImageReference, Manifest, reference};
-use super::model::{Id, MILLI, Nanos, SECOND, Task};
+use super::model::{Id, Task};
 use super::spec::runs;
+use super::time::{MILLI, Nanos, SECOND};
 
 /// The reason why a registry lookup failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-use super::model::{Config, Nanos, Node, NodeState, Service, Task, TaskSlot, TaskState};
+use super::model::{Config, Node, NodeState, Service, Task, TaskSlot, TaskState};
 use super::spec::ServiceMode;
-use super::time::rfc3339;
+use super::time::{Nanos, rfc3339};
 use super::{World, schema};
 
 fn quoted(text: &str) -> String {

@@ -1,7 +1,8 @@
 //! The restart supervisor: decides which ended tasks are replaced, and when the replacement starts.
 
-use super::model::{Id, Nanos, NodeState, SECOND, TaskSlot, TaskState};
+use super::model::{Id, NodeState, TaskSlot, TaskState};
 use super::spec::{RestartCondition, ServiceMode};
+use super::time::{Nanos, SECOND};
 use super::{Timer, World};
 
 /// A delayed start: a task that is ready but must wait.

@@ -1,6 +1,7 @@
 //! Promotions and demotions: the managers' majority, and the time until a role takes effect.
 
-use super::model::{Id, MILLI, Nanos, Node, NodeState};
+use super::model::{Id, Node, NodeState};
+use super::time::{MILLI, Nanos};
 use super::{ApiError, Timer, World};
 
 /// The time until a promoted node is reachable as a manager.

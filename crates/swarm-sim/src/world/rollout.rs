@@ -8,8 +8,9 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
-use super::model::{Id, Nanos, RolloutPhase, SECOND, TaskSlot, TaskState, Update};
+use super::model::{Id, RolloutPhase, TaskSlot, TaskState, Update};
 use super::spec::{OnFailure, Policy, Spec};
+use super::time::{Nanos, SECOND};
 use super::{Timer, World};
 
 /// The state of one of the parallel slot updates.

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::model::{Id, MILLI, Node, NodeState, Task, TaskSlot, TaskState};
+use super::model::{Id, Node, NodeState, Task, TaskSlot, TaskState};
 use super::spec::{Constraint, Port, Spec, architecture};
+use super::time::MILLI;
 use super::{Timer, World};
 
 /// The reason why a node is unsuitable for a task, in the order of the engine's filters.

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::model::{Id, MILLI, RolloutPhase, Service, TaskState, Update};
+use super::model::{Id, RolloutPhase, Service, TaskState, Update};
 use super::spec::{ServiceMode, Spec, list};
+use super::time::MILLI;
 use super::{ApiError, Timer, World};
 
 /// The source of an update's credentials when it brings none.

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::images::{ImageReference, reference};
-use super::model::{Nanos, SECOND};
 use super::schema;
+use super::time::{Nanos, SECOND};
 
 /// Replicated or global, or a job of either kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::model::{Id, MILLI, SECOND, Task, TaskSlot, TaskState};
+use super::model::{Id, Task, TaskSlot, TaskState};
+use super::time::{MILLI, SECOND};
 use super::{PendingEvent, Timer, World};
 
 /// Number of tasks kept per slot.

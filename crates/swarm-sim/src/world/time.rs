@@ -1,11 +1,15 @@
-//! Times as text, in the formats of the engine and of HTTP.
+//! The simulator's unit of time, and times as text in the formats of the engine and of HTTP.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::fmt::rfc2822::DateTimePrinter;
 use jiff::tz::TimeZone;
 
-use super::model::Nanos;
+/// Nanoseconds: a time since the Unix epoch, or a duration.
+pub type Nanos = u64;
+
+pub const MILLI: Nanos = 1_000_000;
+pub const SECOND: Nanos = 1_000_000_000;
 
 /// Converts a time to jiff's type, which can hold every [`Nanos`].
 fn timestamp(at: Nanos) -> Timestamp {

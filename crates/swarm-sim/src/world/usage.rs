@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use super::World;
 use super::dependencies::variable;
 use super::images::Behaviour;
-use super::model::{MILLI, Nanos, SECOND, Task};
+use super::model::Task;
+use super::time::{MILLI, Nanos, SECOND};
 
 /// The label with the percentage of a node's disk that is used.
 const DISK_LABEL: &str = "sim.disk";

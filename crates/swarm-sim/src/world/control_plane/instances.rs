@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::{host_of, label, of_node, version_of};
 use crate::world::images::Behaviour;
-use crate::world::model::{SECOND, Service, Task, TaskState};
-use crate::world::time::rfc3339;
+use crate::world::model::{Service, Task, TaskState};
+use crate::world::time::{SECOND, rfc3339};
 use crate::world::{World, list};
 
 impl World {

@@ -8,7 +8,8 @@ use std::collections::VecDeque;
 use serde_json::{Value, json};
 
 use super::{label, of_node};
-use crate::world::model::{Nanos, SECOND, Service};
+use crate::world::model::Service;
+use crate::world::time::{Nanos, SECOND};
 use crate::world::{ServiceUpdate, Timer, World, list};
 
 /// The time for which it waits for a service, and then for its server.

@@ -1,6 +1,6 @@
 //! The behaviour of an image's containers.
 
-use crate::world::model::{Nanos, SECOND};
+use crate::world::time::{Nanos, SECOND};
 
 /// The behaviour of a container, given by its image.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

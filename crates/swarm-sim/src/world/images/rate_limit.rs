@@ -3,7 +3,7 @@
 //! It works as on Docker Hub: `RateLimit-Limit: 100;w=21600`; a GET of a manifest counts, a HEAD does not
 //! (`docs.docker.com/docker-hub/usage/pulls`).
 
-use crate::world::model::{Nanos, SECOND};
+use crate::world::time::{Nanos, SECOND};
 
 /// A rate limit and its use in the current window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::layer::{Compression, Layer, LayerFiles};
-use crate::world::model::{Nanos, SECOND};
+use crate::world::time::{Nanos, SECOND};
 
 /// The description of an image. Equal recipes make equal images, with the same digest.
 #[derive(Clone, Debug)]
