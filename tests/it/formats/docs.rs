@@ -17,7 +17,9 @@ fn keys() -> String {
     assert_eq!(warnings, []);
     let rows = keymap.table();
     let (shared, own): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.contexts.len() > 1);
-    let line = |keys: &[String], action: Action| format!("| `{}` | {} | {} |\n", keys.join("` `"), action.name(), action.help());
+    let line = |keys: &[String], action: Action| {
+        format!("| `{}` | {} | {} |\n", keys.join("` `"), action.name(), action.help())
+    };
     let mut text = String::new();
     for context in KeyContext::ALL {
         let _ = writeln!(text, "## `{}`\n\n{}\n", context.name(), context.help());
@@ -64,8 +66,7 @@ fn findings() -> String {
     let mut text = String::new();
     for code in Code::ALL {
         let _ = writeln!(text, "## `{}`\n\n{}\n", code.name(), code.meaning());
-        let _ = writeln!(text, "- severity: {}\n- example: {}", code.weight(), code.example());
-        let _ = writeln!(text, "- remedy: {}\n- source: {}\n", code.remedy(), code.source());
+        let _ = writeln!(text, "- severity: {}\n- remedy: {}\n", code.weight(), code.remedy());
     }
     text.truncate(text.trim_end().len());
     text + "\n"
