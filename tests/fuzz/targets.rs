@@ -40,7 +40,16 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("keymap", &["keymaps"], keymap),
     ("filter", &[], filter),
     ("plan", &[], saved_plan),
-    ("journal", &["tests/compatibility/journal/v1", "tests/compatibility/journal/v2", "tests/compatibility/journal/v3", "tests/compatibility/journal/v6"], journal),
+    (
+        "journal",
+        &[
+            "tests/compatibility/journal/v1",
+            "tests/compatibility/journal/v2",
+            "tests/compatibility/journal/v3",
+            "tests/compatibility/journal/v6",
+        ],
+        journal,
+    ),
     ("engine", &["tests/captures"], answers::engine),
     ("manifest", &[], answers::manifest),
     ("image-config", &[], answers::image_config),

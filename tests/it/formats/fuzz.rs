@@ -123,7 +123,8 @@ fn no_input_breaks_a_reader() {
 #[test]
 fn a_release_of_format_1_opens_whole() {
     let content = targets::open_release(include_bytes!("../../compatibility/releases/v1.sealed"), false).unwrap();
-    let expected: serde_json::Value = serde_json::from_slice(include_bytes!("../../compatibility/releases/v1.json")).unwrap();
+    let expected: serde_json::Value =
+        serde_json::from_slice(include_bytes!("../../compatibility/releases/v1.json")).unwrap();
     assert_eq!(serde_json::json!(content), expected);
     let restored = content.outline(None).into_iter().filter(pinnace_core::journal::ReleasedService::is_restored);
     assert_eq!(restored.map(|service| service.spec.short_name).collect::<Vec<_>>(), ["api", "report"]);

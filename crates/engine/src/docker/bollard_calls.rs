@@ -1,14 +1,11 @@
 //! The requests made by `bollard`: the engine's version, and its view of a registry (`/distribution`).
 //!
-//! `bollard` sends no API version, and encodes credentials in standard base64, which engines from 26.1 on treat as
-//! no credentials. Our transport corrects both.
-//!
-//! It is never used for services, tasks, nodes, info or logs: a typed spec loses unknown fields, one unknown enum value loses
-//! a whole list, and 10,000 tasks take 30 MB instead of 4.
+//! It is not used for services, tasks, nodes or info: its types lack `PreviousSpec` and drop unknown fields, one unknown enum
+//! value loses a whole list, and 10,000 tasks take 30 MB instead of 4. The logs have [their own reasons](super::logs).
 
-use bollard::BollardRequest;
+use bollard::{BollardRequest, ClientVersion};
+use http::Request;
 use http::header::HeaderValue;
-use http::{Request, Uri};
 use http_body_util::{BodyExt as _, Full};
 use pinnace_core::reference::{Digest, ImageRef, Platform};
 use pinnace_core::text::sanitize::clean;
@@ -102,16 +99,18 @@ impl Docker {
         limit: EngineCallLimits,
         auth: Option<&Redacted>,
     ) -> Result<bollard::Docker, DockerError> {
-        let prefix = format!("{}/v{api}", self.base());
+        let version = api
+            .split_once('.')
+            .and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?)))
+            .map(|(major_version, minor_version)| ClientVersion { major_version, minor_version })
+            .ok_or_else(|| DockerError::bad(what, "its API version is not two numbers"))?;
         let http = self.http().clone();
+        // The credentials are encoded already, for the writes that send them too.
         let auth = auth.and_then(|auth| HeaderValue::from_str(auth.reveal()).ok());
         let transport = move |request: BollardRequest| {
-            let (http, prefix, auth) = (http.clone(), prefix.clone(), auth.clone());
+            let (http, auth) = (http.clone(), auth.clone());
             async move {
                 let (mut head, body) = request.into_parts();
-                let path = head.uri.path_and_query().map_or("/", |path| path.as_str());
-                head.uri = format!("{prefix}{path}").parse::<Uri>().map_err(http::Error::from)?;
-                head.headers.remove("x-registry-auth");
                 if let Some(auth) = auth {
                     head.headers.insert("x-registry-auth", auth);
                 }
@@ -120,13 +119,8 @@ impl Docker {
                 http.send(request).await.map_err(|error| bollard::errors::Error::from(std::io::Error::other(error)))
             }
         };
-        bollard::Docker::connect_with_custom_transport(
-            transport,
-            Some("http://docker"),
-            limit.time.as_secs(),
-            bollard::API_DEFAULT_VERSION,
-        )
-        .map_err(|error| DockerError::bad(what, error))
+        bollard::Docker::connect_with_custom_transport(transport, Some(self.base()), limit.time.as_secs(), &version)
+            .map_err(|error| DockerError::bad(what, error))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The logs of services and tasks.
 //!
-//! bollard is not used here: it panics on frames of type 3, by which an engine reports within a successful answer
-//! that the logs of a node are unavailable (observed on 26.1), and it cannot request details.
+//! bollard is not used here: it cannot request details, which name the task and the node of a line. And it takes a frame of
+//! type 3 for an error of the call, though the engine only says by it that the logs of one node are unavailable (observed on 26.1).
 //!
 //! An engine stores a long line in pieces of 16 KiB, and sends each with the time and details of the whole line in front. Only
 //! the last one ends with a line break. In the log of a terminal, which has no frames, nothing else separates them (observed on

@@ -82,7 +82,7 @@ mod tests {
     /// Starts a TLS engine on loopback and returns its address. If `wants_client`, it demands a client certificate,
     /// like `dockerd --tlsverify`.
     async fn engine(wants_client: bool) -> String {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = crate::http::provider();
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(chain(CLIENTS));
         let builder = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))

@@ -21,4 +21,6 @@ pub(crate) use self::request_log::send;
 pub use self::site::{NamedSites, Site};
 pub(crate) use self::ssh::{SshHost, SshTarget};
 pub use self::tls_setup::install_crypto;
+#[cfg(test)]
+pub(crate) use self::tls_setup::provider;
 pub(crate) use self::tls_setup::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};

@@ -67,7 +67,7 @@ impl Proxies {
         let entries = entries
             .map(|entry| if entry == "*" { host } else { entry.trim_start_matches('*').trim_matches(['[', ']']) });
         let except = entries.collect::<Vec<_>>().join(",");
-        let through = |proxy: &str| Matcher::builder().all(proxy).no(&*except).build().intercept(uri);
+        let through = |proxy: &str| Matcher::builder().all(proxy).no(&*except).build_lossy().intercept(uri);
         if through("http://proxy").is_none() {
             return Ok(None);
         }

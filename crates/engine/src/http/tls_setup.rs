@@ -31,7 +31,11 @@ impl TlsConfigProvider for ClientConfig {
     }
 }
 
-fn provider() -> Arc<CryptoProvider> {
+#[expect(
+    deprecated,
+    reason = "it lacks post-quantum key exchange, but signatures need ring anyway, and it builds quickly"
+)]
+pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
@@ -117,7 +121,7 @@ pub(crate) fn client_config(
 /// Must be called first; a second call changes nothing.
 pub fn install_crypto() {
     // An error means that a provider is installed already.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = Arc::unwrap_or_clone(provider()).install_default();
 }
 
 /// The library's checks of a server, with Go's one exception. Whatever is trusted, the server must hold its key.

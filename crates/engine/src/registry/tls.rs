@@ -149,7 +149,7 @@ mod tests {
     fn acceptor(protocols: &[&[u8]]) -> tokio_rustls::TlsAcceptor {
         let certs = CertificateDer::from_pem_slice(include_bytes!("testdata/server.crt")).unwrap();
         let key = PrivateKeyDer::from_pem_slice(include_bytes!("testdata/server.key")).unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = crate::http::provider();
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .unwrap()

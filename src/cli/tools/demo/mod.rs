@@ -30,7 +30,10 @@ const CONTROL_PLANE: &str = "http://control-plane.demo.example:3000";
 /// Starts the demo's swarms, and opens the console or a shell on them.
 pub async fn run(cli: &CliContext, args: DemoArgs) -> Result<Exit, Failure> {
     if !args.command.is_empty() {
-        return Err(usage("the demo takes no command", "`pinnace demo --shell` opens a shell whose commands reach the demo"));
+        return Err(usage(
+            "the demo takes no command",
+            "`pinnace demo --shell` opens a shell whose commands reach the demo",
+        ));
     }
     sweep(&std::env::temp_dir());
     let folder =
@@ -72,7 +75,8 @@ pub async fn console(
     }
     clusters.sort_by_key(|cluster| common.context.first() != Some(&cluster.name));
     let offset = crate::cli::offset();
-    let parts = ConsoleSetup { clusters, unusable: Vec::new(), is_named: true, state, config, warnings, offset, record };
+    let parts =
+        ConsoleSetup { clusters, unusable: Vec::new(), is_named: true, state, config, warnings, offset, record };
     let shown = crate::console::demo(parts).await;
     crate::cli::console_exit(shown, "run the demo in a terminal")
 }
