@@ -233,3 +233,22 @@ async fn wait_watches_a_client_whose_database_is_back() {
         assert!(said.took.as_secs() < 60, "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
+    for is_scaled in [false, true] {
+        let swarm = swarm(&[("1", "run"), ("2", "exit-after:3:1")], &[service("api", "1", "")]);
+        swarm.at("node-1").run(&["apply", "s_api", "--pin", "2"]).await.exit(1);
+        pass(1).await;
+        release(&swarm, "s_api", "2");
+        pass(12).await;
+        if is_scaled {
+            // Now only Docker's events show the deploy.
+            scale(&swarm, "s_api", 2);
+        }
+        for verb in ["status", "why"] {
+            let said = ask(&swarm, &[verb, "s_api"]).await.json();
+            assert_eq!(said["services"][0]["diagnosis"]["suspects"][0]["kind"], "deploy", "{verb}: {said:#}");
+        }
+    }
+}

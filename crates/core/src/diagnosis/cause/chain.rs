@@ -176,7 +176,7 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
     match past.last_deploy().cloned() {
         Some(deploy) if restarted.is_none_or(|at| at.since(deploy.at) <= ROLLOUT) && !ran_before(&deploy) => {
             let at = Some(deploy.at);
-            let is_repair = was_failing(world, &timeline, deploy.at);
+            let is_repair = was_failing(world, &timeline, &deploy);
             // To undo a repair would bring back what failed.
             let remedy = (!is_repair && !past.has_gone_back()).then(|| Command::rollback(&service.name));
             Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })

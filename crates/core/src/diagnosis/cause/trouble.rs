@@ -194,11 +194,14 @@ impl<'a> Trouble<'a> {
     }
 }
 
-/// Returns whether a service was failing when a write came.
-pub(super) fn was_failing(world: &World, timeline: &Timeline<'_>, written: Time) -> bool {
-    let service = timeline.service;
-    let listed = timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted).map(|run| run.task.since);
+/// Returns whether a service was failing when a deploy came. Earlier failures of the image that it brings do not count.
+pub(super) fn was_failing(world: &World, timeline: &Timeline<'_>, deploy: &Deploy<'_>) -> bool {
+    let (service, written) = (timeline.service, deploy.at);
+    let listed = timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted);
+    let listed = listed.map(|run| (run.task.image.as_str(), run.task.since));
     let remembered = world.task_log(&service.id).remembered.iter().filter(|known| known.clue.is_failure());
+    let failures = listed.chain(remembered.map(|known| (known.image.as_str(), known.clue.at)));
+    let failures = failures.filter(|(image, _)| deploy.images().is_none_or(|(_, brought)| *image != brought));
     let shortly_before = written.before(STILL_FAILING + service.restart_delay)..written;
-    listed.chain(remembered.map(|known| known.clue.at)).flatten().any(|at| shortly_before.contains(&at))
+    failures.filter_map(|(_, at)| at).any(|at| shortly_before.contains(&at))
 }

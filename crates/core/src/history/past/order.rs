@@ -117,7 +117,8 @@ impl<'a> Order<'a> {
             let entry = &self.0[*at];
             // A write without a time can only be the one beside it.
             let is_dated = !entry.deploy.or_earlier && !write.deploy.or_earlier;
-            (is_dated || *at == place || at + 1 == place) && entry.is_same_write(&write)
+            let was_replaced = self.0.get(at + 1).is_some_and(|next| next.deploy.at < write.deploy.at);
+            (is_dated || *at == place || at + 1 == place) && !was_replaced && entry.is_same_write(&write)
         });
         match known {
             Some(at) => self.0[at].absorb(write),

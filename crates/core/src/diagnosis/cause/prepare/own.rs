@@ -79,7 +79,10 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Opt
         topic: trouble.topic(),
         points_to: pointer(trouble),
         memory,
-        failed_before: trouble.deploy.is_some() && was_failing(trouble.world, &trouble.timeline, written),
+        failed_before: trouble
+            .deploy
+            .as_ref()
+            .is_some_and(|deploy| was_failing(trouble.world, &trouble.timeline, deploy)),
         unproven_image: unproven_image(trouble),
         has_survivors: !trouble.survivors().is_empty(),
     })
