@@ -172,7 +172,7 @@ async fn the_console_does_not_call_a_useless_rollback_done() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_second_fix_ends_the_watch_of_the_logs() {
+async fn the_watch_of_the_logs_holds_up_no_second_fix() {
     let incident = Incident::of_failed_orders(FAILED_ORDERS).await;
     let mut desk = Desk::configured(&incident.swarm.at("node-1").given, (120, 40), "");
     desk.wait("the error", 10, |text| text.contains("affected paths fail")).await;
@@ -181,8 +181,8 @@ async fn a_second_fix_ends_the_watch_of_the_logs() {
     desk.press("a");
     desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
     desk.press("esc d");
-    desk.wait("the key", 3, |text| text.contains("E end watch, apply")).await;
-    desk.press("E");
+    desk.wait("the second plan", 3, |text| text.contains("Redeploy") && text.contains("a apply")).await;
+    desk.press("a");
     desk.wait("the second change", 5, |text| text.contains("Redeploy") && text.contains("PROGRESS")).await;
 }
 

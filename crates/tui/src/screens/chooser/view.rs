@@ -48,7 +48,7 @@ const HERE: usize = "* likely ran, rollback target".len();
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
     let (input, panes) = ChooserState::layout(model);
     let rows = &screen.choices.rows;
-    let has_differences = matches!(screen.request.purpose, ImagePurpose::Rollback { .. });
+    let last = if matches!(screen.request.purpose, ImagePurpose::Rollback { .. }) { "NOTES" } else { "CHECK" };
     // Builds and the past arrive after the tags, so their columns have their room from the start.
     let has_commits = screen.choices.tags.all.iter().any(|image| commit_in(&image.tag).is_none());
     let columns = [
@@ -56,12 +56,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) 
         Column::new("BUILT", Fit::Whole).right().at_least(1),
         Column::new("COMMIT", Fit::Optional).at_least(if has_commits { DIGITS } else { 0 }),
         Column::new("HERE", Fit::Text).sized(HERE),
-        if has_differences {
-            Column::new("CHECK", Fit::Optional).sized(CHECK)
-        } else {
-            Column::new("CHECK", Fit::Rest).at_least(CHECK)
-        },
-        Column::new("DIFFERENCE", Fit::Rest).sized(if has_differences { 24 } else { 0 }),
+        Column::new(last, Fit::Rest).at_least(CHECK),
     ];
     let mut table = Table::paged(columns, &panes, screen.scroll(), rows.len(), |at| row(model, screen, &rows[at]));
     table.selected = table.selected.filter(|_| screen.at().is_some());
@@ -123,13 +118,18 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
         .into_iter()
         .find(|check| check.brief != FAILED_HERE)
         .filter(|check| is_chosen || check.role != StyleRole::Dim);
+    let mut notes = vec![(StyleRole::Text, difference(choice).to_owned())];
+    if let Some(check) = check {
+        // What stops a plan has to be seen first.
+        let at = usize::from(check.role != StyleRole::Error);
+        notes.insert(at, (check.role, format!("{} {}", check.sign, check.brief)));
+    }
     Row::new([
         styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
         styled(StyleRole::Dim, built.map(|at| age(model.now.since(at))).unwrap_or_default()),
         styled(StyleRole::Dim, commit.unwrap_or_default()),
         dotted(here(model, &screen.choices, choice)),
-        check.map(|check| styled(check.role, format!("{} {}", check.sign, check.brief))).unwrap_or_default(),
-        styled(StyleRole::Text, difference(choice)),
+        dotted(notes),
     ])
 }
 

@@ -14,39 +14,44 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{frame, usage};
 
-const CPU: usize = "12.25 of 16.00".len();
-const BYTES: usize = "1000 MiB of 1000 MiB".len();
+// The room for an amount alone, and for one with its limit.
+const AMOUNT: usize = "no counter".len();
+const LIMITED_CPU: usize = "0.25 of 0.25, throttled".len();
+const LIMITED_BYTES: usize = "1000 MiB of 1000 GiB".len();
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let (panes, list) = (screen.panes(model), &screen.list);
     let widest = &model.clusters[screen.cluster].widest;
+    let services = || model.clusters[screen.cluster].world.services.values();
+    let cpu = if services().any(|service| service.cpu_limit.is_some()) { LIMITED_CPU } else { AMOUNT };
+    let memory = if services().any(|service| service.memory_limit.is_some()) { LIMITED_BYTES } else { AMOUNT };
     let of_services = [
         Column::new("SERVICE", Fit::Name).sized(widest.name),
-        Column::new("CPUS", Fit::Whole).sized(CPU),
-        Column::new("MEMORY", Fit::Whole).sized(BYTES),
+        Column::new("CPUS", Fit::Whole).sized(cpu),
+        Column::new("MEMORY", Fit::Whole).sized(memory),
         Column::new("MEASURED", Fit::Optional).at_least(1),
-        Column::new("", Fit::Rest),
     ];
     let services = Table::paged(of_services, &panes, screen.scroll, list.services.len(), |at| {
         let row = &list.services[at];
-        let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
-        let why = row.tasks.iter().find_map(|task| task.not_measured.clone()).unwrap_or_default();
-        Row::new([
-            styled(StyleRole::Text, &row.name),
-            cpu,
-            memory,
-            styled(StyleRole::Dim, row.measured()),
-            styled(StyleRole::Dim, why),
-        ])
+        let name = styled(StyleRole::Text, &row.name);
+        let Some(usage) = row.usage else {
+            let why = row.tasks.iter().find_map(|task| task.not_measured.as_deref());
+            return Row::new([
+                name,
+                styled(StyleRole::Dim, why.map_or("-".to_owned(), |why| format!("not measured: {why}"))),
+            ]);
+        };
+        let [cpu, memory] = row.gauges(usage).map(cell);
+        Row::new([name, cpu, memory, styled(StyleRole::Dim, row.measured())])
     });
 
     let below = Panes { table: panes.pane, ..panes };
     let nodes = Table::paged(
         [
             Column::new("NODE", Fit::Name).sized(widest.node),
-            Column::new("CPU", Fit::Whole).at_least("no counter".len()),
-            Column::new("MEMORY", Fit::Whole).sized(BYTES),
-            Column::new("DISK", Fit::Whole).sized(BYTES),
+            Column::new("CPU", Fit::Whole).at_least(AMOUNT),
+            Column::new("MEMORY", Fit::Whole).sized(LIMITED_BYTES),
+            Column::new("DISK", Fit::Whole).sized(LIMITED_BYTES),
             Column::new("", Fit::Rest),
         ],
         &below,
@@ -54,9 +59,10 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
         list.nodes.len(),
         |at| {
             let node = &list.nodes[at];
-            let [cpu, memory, disk] = cells(node.gauges());
-            let note = styled(if node.usage.is_some() { StyleRole::Failing } else { StyleRole::Dim }, node.note());
-            Row::new([styled(StyleRole::Text, widest.node_label(&node.hostname)), cpu, memory, disk, note])
+            let name = styled(StyleRole::Text, widest.node_label(&node.hostname));
+            let Some(gauges) = node.gauges() else { return Row::new([name, styled(StyleRole::Dim, node.note())]) };
+            let [cpu, memory, disk] = gauges.map(cell);
+            Row::new([name, cpu, memory, disk, styled(StyleRole::Failing, node.note())])
         },
     );
     let (shown, all) = (nodes.rows.len(), list.nodes.len());
@@ -79,9 +85,6 @@ fn summary(model: &Model, screen: &UsageState) -> String {
     format!("by {order} · a service shows its busiest task · {}", ago_in_words(model, at))
 }
 
-fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [StyledText; N] {
-    match gauges {
-        Some(gauges) => gauges.map(|gauge| styled(usage::role(&gauge), gauge.text)),
-        None => std::array::from_fn(|_| styled(StyleRole::Dim, "-")),
-    }
+fn cell(gauge: Gauge) -> StyledText {
+    styled(usage::role(&gauge), gauge.text)
 }

@@ -68,8 +68,8 @@ fn a_thousand_events_keep_no_key_waiting() {
     let is_new = |row: &FleetRow| row.service().is_none_or(|row| row.image == "r.example/app:2");
     observe(&mut state, vec![Observation::Services(services)]);
     assert!(built(&state) - before < 700, "{} rows before the next frame", built(&state) - before);
-    let shown = &state.fleet.list.rows[state.fleet.top..state.fleet.top + 40];
-    assert!(shown.iter().all(is_new), "nothing on the screen is old");
+    let shown = lines_of(&state).join("\n");
+    assert!(shown.contains("app:2") && !shown.contains("app:1"), "nothing on the screen is old:\n{shown}");
     let before = built(&state);
     press(&mut state, "j");
     assert!(built(&state) - before < 150, "{} rows before the key's frame", built(&state) - before);

@@ -37,7 +37,10 @@ async fn by_keys(operator: &Operator, edit: Edit) -> bool {
     if let Edit::Pin(_, tag) = edit {
         desk.press("enter");
         desk.type_in(&image(tag));
-        desk.wait("the image", 30, |text| !text.contains('…') && text.contains(tag)).await;
+        desk.wait("the image", 30, |text| {
+            text.contains(tag) && ["Exists: ", "does not exist"].iter().any(|answer| text.contains(answer))
+        })
+        .await;
         desk.press("enter");
     } else {
         assert!(!desk.text().contains("none. A pin is"), "{}", desk.text());
