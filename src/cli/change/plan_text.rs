@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::plan::{
-    Detail, Difference, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry, TaskImpact,
+    Detail, Difference, ImageStep, ObjectStep, Plan, PlanDocument, PlannedPart, Rank, Step, StepAction, StepEntry,
+    TaskImpact,
 };
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
@@ -169,11 +170,15 @@ impl PlanView<'_> {
         if self.detail == Detail::Full {
             return sections;
         }
-        let rows =
-            sections.iter().flat_map(|section| section.rows.iter().map(|row| ((section.mark, row), section.steps[0])));
+        let rows = sections.iter().flat_map(|section| {
+            let rows = section.rows.iter().map(Some).chain(section.rows.is_empty().then_some(None));
+            rows.map(|row| ((section.mark, row), section.steps[0]))
+        });
         let by_steps =
-            grouped_as_met(grouped_as_met(rows).into_iter().map(|((mark, row), steps)| ((mark, steps), row.clone())));
-        by_steps.into_iter().map(|((mark, steps), rows)| Section { mark, steps, rows }).collect()
+            grouped_as_met(grouped_as_met(rows).into_iter().map(|((mark, row), steps)| ((mark, steps), row.cloned())));
+        let section =
+            |((mark, steps), rows): (_, Vec<_>)| Section { mark, steps, rows: rows.into_iter().flatten().collect() };
+        by_steps.into_iter().map(section).collect()
     }
 
     fn name(&self, step: &Step) -> String {
@@ -188,8 +193,10 @@ impl PlanView<'_> {
         let mut rows = Vec::new();
         let mut add = |word: &str, text: Text| rows.push(Row { word: word.to_owned(), text });
         if let Some(difference) = &entry.difference {
-            // A step that changes other parts need not name the image that stays.
-            let is_alone = step.parts().is_empty() && entry.changes.is_empty();
+            // A step that does something else need not name what stays, and a finding says it of a node.
+            let only_restarts = self.detail != Detail::Full && step.image().is_some_and(ImageStep::only_restarts);
+            let is_alone =
+                step.parts().is_empty() && entry.changes.is_empty() && !only_restarts && step.node().is_none();
             if difference.from != difference.to || is_alone {
                 add(difference.word, self.difference(step, difference));
             }

@@ -111,7 +111,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         for (level, offer) in Level::ALL.into_iter().filter_map(|level| Some((level, row.offer(level)?))) {
             let comma = if available.is_empty() { "" } else { ", " };
             let kind = match level {
-                Level::Digest => "tag moved: ",
+                Level::Digest => "",
                 Level::Patch => "patch ",
                 Level::Minor => "minor ",
                 Level::Major => "major ",

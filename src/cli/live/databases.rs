@@ -5,6 +5,7 @@ use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
+use pinnace_core::text::grouped_as_met;
 use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
 use pinnace_core::world::World;
 
@@ -29,6 +30,7 @@ pub async fn read(
         session.cluster.learn(&open.iter().cloned().map(FactQuery::Database).collect(), world, &mut facts).await?;
         queries.extend(open);
     }
+    let mut gaps = Vec::new();
     for query in &queries {
         let why = match world.database_report(query) {
             Some(DatabaseReport::Silent(why) | DatabaseReport::Managed(Err(why))) => why.clone(),
@@ -36,7 +38,7 @@ pub async fn read(
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",
                     Effort::Ask => "no member runs",
-                    _ => &format!("{} asks Patroni, by exec or a helper service", Command::AskPatroni),
+                    _ => &format!("{} asks Patroni", Command::AskPatroni),
                 };
                 let why = survey
                     .silence
@@ -46,7 +48,10 @@ pub async fn read(
             }
             _ => continue,
         };
-        session.out.remark(&format!("{}: {why}", query.group));
+        gaps.push((why, query.group.to_string()));
+    }
+    for (why, groups) in grouped_as_met(gaps) {
+        session.out.remark(&format!("{}: {why}", groups.join(", ")));
     }
     Ok(())
 }

@@ -20,7 +20,7 @@ use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
-use pinnace_core::world::World;
+use pinnace_core::world::{Membership, World};
 
 use super::diagnoses::{self, INDENT, tone};
 use crate::cli::connect::session::Session;
@@ -117,7 +117,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
         if let Some(returned) = &row.returned {
             list.table.below(Tone::Warning.of(format!("↳ {}", returned.text)));
         }
-        if let Some(member) = &row.database {
+        if let Some(member) = world.membership(service).filter(Membership::has_news) {
             list.table.below(
                 Text::from(format!("↳ {}", member.text))
                     + Tone::Quiet.of(format!(" · {}, {}", member.source, ago(member.at, now))),

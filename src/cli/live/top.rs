@@ -42,7 +42,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
         add_nodes(&mut document, &list.nodes);
     }
     document.gap();
-    add_unmeasured(&mut document, &list);
+    add_unmeasured(&mut document, &list, if args.all_nodes { &list.nodes } else { &[] });
     if !args.all_nodes && session.guard != WriteProtection::ReadOnly {
         document.hint(0, "add `--all-nodes` to measure every node, with its disk and its tasks");
     }
@@ -133,8 +133,10 @@ pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
     }
 }
 
-fn add_unmeasured(document: &mut Document, list: &UsageList) {
-    let tasks = list.services.iter().flat_map(|row| &row.tasks);
+/// Counts the tasks that were not measured, unless the row of their node has said why.
+fn add_unmeasured(document: &mut Document, list: &UsageList, shown: &[NodeRow]) {
+    let is_explained = |host: &str| shown.iter().any(|node| node.hostname == host && node.not_measured.is_some());
+    let tasks = list.services.iter().flat_map(|row| &row.tasks).filter(|task| !is_explained(&task.node));
     for (why, tasks) in grouped_as_met(tasks.filter_map(|task| Some((task.not_measured.as_ref()?, task)))) {
         document.say(&format!("{} not measured: {why}", counted(tasks.len(), "task")));
     }

@@ -127,11 +127,9 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         document.gap();
         if !(waits && is_in_table) {
             headline(&mut document, &world, service, diagnosis.as_ref());
-            diagnoses::add(
-                &mut document,
-                &Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() },
-                &[check.clone(), circumstances.lines(now)].concat(),
-            );
+            let found = Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() };
+            let around = circumstances.clone().beside_suspects(&found.suspects).lines(now);
+            diagnoses::add(&mut document, &found, &[check.clone(), around].concat());
         }
         add_placement(&mut document, service, &placement);
         views.push(PendingService { diagnosis, circumstances, concerns, next, ..view(service, &placement, check) });

@@ -33,10 +33,10 @@ pub(super) async fn enable(
     };
     let terms = [
         "Releases are enabled for every manager and pipeline of this swarm.".to_owned(),
-        format!("What is stored: the full specs that worked, with the values of their variables, as encrypted configs; {keep} for each group."),
+        format!("What is stored: the last {keep} working specs of each stack or lone service, with the values of their variables, as encrypted configs."),
         "Who can read them: anyone who can inspect services and read configs. That includes passwords that you replace later.".to_owned(),
-        format!("The key is a label of the service {KEY_SERVICE}, which runs no task. If you remove that service, all releases are lost."),
-        "A deploy by another tool is kept only if `wait`, `record` or an open console sees it work.".to_owned(),
+        format!("pinnace has added the service {KEY_SERVICE}, which holds their key and runs no task. If you remove it, all releases are lost."),
+        "After another tool's deploy, `wait`, `record` or an open console stores the release, once it has seen it work.".to_owned(),
     ];
     for line in &terms {
         if json { session.out.remark(line) } else { session.out.say(line) }

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 fn in_shell(options: &[&str], script: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let mut demo = Command::new(env!("CARGO_BIN_EXE_pinnace"));
-    demo.args(["demo", "--shell"]).args(options).env("SHELL", "/bin/sh");
+    demo.args(options).args(["demo", "--shell"]).env("SHELL", "/bin/sh");
     for name in ["TMPDIR", "XDG_CONFIG_HOME", "XDG_STATE_HOME"] {
         demo.env(name, folder.path());
     }
@@ -23,7 +23,7 @@ fn in_shell(options: &[&str], script: &str) -> String {
 #[test]
 fn a_change_is_there_for_the_next_command() {
     let printed = in_shell(&[], "pinnace apply shop_worker --pin 2.8.1 --settle 0\npinnace history shop\nls");
-    for text in ["Done in", "#1 worker", "stack.yml", "demo: this swarm is simulated"] {
+    for text in ["Done in", "shop#1  done", "stack.yml", "demo: this swarm is simulated"] {
         assert!(printed.contains(text), "{text}:\n{printed}");
     }
 }
@@ -38,6 +38,20 @@ fn a_context_chooses_a_swarm_of_the_demo_and_never_another() {
         let printed = in_shell(&[], &format!("pinnace {option} status; echo ended with $?"));
         assert!(printed.contains("this is the demo's shell") && printed.contains("ended with 2"), "{printed}");
     }
+}
+
+#[test]
+fn a_second_shell_is_not_opened_inside_the_first() {
+    let printed = in_shell(&[], "pinnace demo --shell; echo ended with $?");
+    assert!(printed.contains("the demo's shell already") && printed.contains("ended with 2"), "{printed}");
+}
+
+#[test]
+fn every_node_of_the_demo_can_be_measured() {
+    let printed = in_shell(&[], "pinnace top --all-nodes --json");
+    let json: serde_json::Value = serde_json::from_str(&printed[printed.find('{').unwrap()..]).unwrap();
+    let nodes = json["nodes"].as_array().unwrap();
+    assert_eq!(nodes.iter().filter(|node| node["usage"].is_object()).count(), 3, "{printed}");
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl<'a> DrainForecast<'a> {
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
-            "the change does not wait for its replacement".clone_into(&mut why);
+            "the change does not wait for a new task".clone_into(&mut why);
         }
         let is_changed = has_successor && !matches_target(task, service, &service.editable_fields);
         TaskForecast {
@@ -116,7 +116,7 @@ impl<'a> DrainForecast<'a> {
             return (TaskFate::Stays, "a job keeps running until it completes".to_owned());
         }
         if service.mode == ServiceMode::Global {
-            return (TaskFate::Ends, "global: it starts again when the node is active".to_owned());
+            return (TaskFate::Ends, "it is global, and starts again when the node is active".to_owned());
         }
         let Some(limit) = &task.restart_limit else { return (TaskFate::Moves, String::new()) };
         if limit.attempts == 0 {

@@ -263,7 +263,7 @@ fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
 /// Counts what some plans of a refresh do: `4 updates in 3 stacks`.
 pub fn describe(plans: &[&Plan]) -> String {
     let groups: BTreeSet<&GroupKey> = plans.iter().map(|plan| &plan.group).collect();
-    let noun = if groups.iter().all(|group| group.kind == GroupKind::Stack) { "stack" } else { "group" };
-    let place = if groups.len() > 1 { format!(" in {}", counted(groups.len(), noun)) } else { String::new() };
+    let has_stacks = groups.len() > 1 && groups.iter().all(|group| group.kind == GroupKind::Stack);
+    let place = if has_stacks { format!(" in {} stacks", groups.len()) } else { String::new() };
     format!("{}{place}", counted(plans.len(), "update"))
 }

@@ -32,6 +32,13 @@ pub struct Membership {
     pub at: Time,
 }
 
+impl Membership {
+    /// Returns false if there is only a log, and that shows neither a role nor trouble.
+    pub fn has_news(&self) -> bool {
+        self.role != "unknown" || self.trouble.is_some() || self.source != Source::Log.label()
+    }
+}
+
 impl World {
     /// Returns what is known of a service as a member of a database. Patroni knows more, but the control plane is asked more often.
     pub fn membership(&self, service: &Service) -> Option<Membership> {

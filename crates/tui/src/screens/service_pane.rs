@@ -224,7 +224,7 @@ fn circumstances(model: &Model, cluster: &ClusterState, service: &Service, found
     around.events.retain(|event| found.suspects.first().is_none_or(|first| !event.is_told_by(first)));
     around.known_since.take_if(|_| around.events.is_empty());
     let possible = found.cause_lines().into_iter().filter(|(label, _)| *label == "possible");
-    labelled(around.lines(model.now).into_iter().chain(possible))
+    labelled(around.beside_suspects(&found.suspects).lines(model.now).into_iter().chain(possible))
 }
 
 /// Names the image, its pin, and what its registry says of it.

@@ -35,6 +35,9 @@ pub async fn run(cli: &CliContext, args: DemoArgs) -> Result<Exit, Failure> {
             "`pinnace demo --shell` opens a shell whose commands reach the demo",
         ));
     }
+    if args.shell && shell::is_inside() {
+        return Err(usage("this is the demo's shell already", "for a new demo, leave it with `exit` first"));
+    }
     sweep(&std::env::temp_dir());
     let folder =
         tempfile::Builder::new().prefix(&format!("{FOLDER}{}-", std::process::id())).tempdir().map_err(|error| {

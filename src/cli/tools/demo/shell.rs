@@ -29,13 +29,17 @@ fn registry_socket(folder: &Path, cluster: &str) -> PathBuf {
     folder.join(format!("{cluster}-registry.sock"))
 }
 
+pub(super) fn is_inside() -> bool {
+    std::env::var_os(VARIABLE).is_some_and(|socket| Path::new(&socket).exists())
+}
+
 /// Runs the user's shell until it ends. Commands use the first of the swarms.
 pub(super) async fn run(out: &Printer, folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> Result<Exit, Failure> {
     let mut shell = prepare(folder, swarms).map_err(|error| {
         usage(format!("cannot set up the demo in {}: {error}", folder.display()), "set TMPDIR to a short path")
     })?;
-    out.say("In this shell, pinnace and docker reach a simulated swarm. Nothing is saved.");
-    out.say("Start with `pinnace status`, or with `pinnace` for the console. `exit` ends the demo.");
+    out.say("In this shell, pinnace and docker reach a simulated swarm.");
+    out.say("Start with `pinnace status`, or with `pinnace` for the console. `exit` ends the demo, and deletes this folder.");
     match shell.status().await {
         Ok(_) => Ok(Exit::Done),
         Err(error) => Err(usage(format!("cannot start your shell: {error}"), "set SHELL to its path")),

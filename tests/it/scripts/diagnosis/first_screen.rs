@@ -86,7 +86,7 @@ async fn the_screenshots_of_the_readme_show_the_pins_of_a_stack() {
         desk.press("enter");
         desk.idle(3).await;
     }
-    place(&desk, "✓ fits");
+    place(&desk, "fits all 4 nodes");
     compare_picture("demo-pins", &desk);
 }
 
@@ -184,7 +184,7 @@ async fn a_plan_keeps_its_sources_digests_and_codes_one_key_away() {
     let full = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run", "--verbose"]).await.out];
     for (brief, full) in brief.iter().zip(&full) {
         assert!(brief.contains("2.8.1 → 2.8.0") && !brief.contains("hint:"), "{brief}");
-        assert_eq!(brief.matches("correct them there too").count(), 1, "{brief}");
+        assert_eq!(brief.matches("in your stack file too").count(), 1, "{brief}");
         for detail in ["previous spec", "@", "will-be-overwritten"] {
             assert!(!brief.contains(detail) && full.contains(detail), "{detail}:\n{brief}\n{full}");
         }

@@ -126,7 +126,7 @@ async fn a_repaired_tag_is_offered_again_whatever_its_build_time() {
     let fleet = Fleet::new().app("app", CRASHES).service("s_a", "app", "");
     let fleet = fleet.with(&change("6m", "1.0.1")).with(&change("5m", "1.0.0"));
     let unrepaired = Swarm::of(&fleet.text);
-    says(&unrepaired.at("node-1").run(&["outdated"]).await, "0 of 1 service can be updated; 1 stays as it is");
+    says(&unrepaired.at("node-1").run(&["outdated"]).await, "0 of 1 service can be updated; 1 has no usable update");
 
     let fleet = fleet.image("app:1.0.1", "9d", "at = '2m ago'");
     let swarm = Swarm::of(&fleet.text);

@@ -13,6 +13,7 @@ use super::cause::erring::{Erring, describe_log, may_be_behind};
 use super::concerns::{self, describe_move};
 use super::model::labelled;
 use super::running_logs::{BUDGET, running_log};
+use crate::diagnosis::DiagnosisSuspect;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::host_names::HostName;
@@ -108,6 +109,18 @@ impl Circumstances {
     #[must_use]
     pub fn beside_running_log(self) -> Self {
         Self { recurring_error: None, error_evidence: None, error_cause: None, quiet: Vec::new(), ..self }
+    }
+
+    /// Leaves out what these suspects say themselves. Of an event that stands alone, the time remains.
+    #[must_use]
+    pub fn beside_suspects(mut self, suspects: &[DiagnosisSuspect]) -> Self {
+        self.hosts.retain(|fact| suspects.iter().all(|suspect| suspect.text != *fact));
+        if let ([only], Some(first)) = (&mut self.events[..], suspects.first())
+            && only.is_told_by(first)
+        {
+            only.text = format!("{} changed", first.subject);
+        }
+        self
     }
 
     /// Returns it as labelled lines. One without a label continues the line before.
@@ -280,7 +293,7 @@ fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service])
     for host in world.unknown_hosts(client, words) {
         facts.push(match host {
             UnknownHost::Outside(name) => format!("{name} is outside the swarm"),
-            UnknownHost::Missing(name) => format!("no service in its networks has the name {name}"),
+            UnknownHost::Missing(name) => format!("no service answers to {name} in its networks"),
         });
     }
     facts.iter().take(3).map(|fact| clean(fact)).collect()

@@ -147,7 +147,7 @@ fn circumstances(
             format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
     }
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
-        let message = "if the stack file has the settings that this undoes, correct them there too, or the next deploy brings them back";
+        let message = "correct these settings in your stack file too, or its next deploy may undo this";
         found.push(input.finding(Severity::Info, Code::WillBeOverwritten, message));
     }
     found

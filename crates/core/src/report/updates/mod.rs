@@ -255,7 +255,7 @@ impl Outdated {
         let Subject { service, image, world, facts, .. } = subject;
         let (tag, text) = (image.tag_or_latest(), image.without_digest());
         let Some(running) = &image.digest else {
-            return self.notes.push("it runs by tag only: whether the tag has moved is not known".to_owned());
+            return self.notes.push("not checked for a new build: it was deployed without a digest".to_owned());
         };
         let is_part = |now: &Digest| {
             facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
@@ -460,7 +460,7 @@ fn counts(rows: &[Outdated], has_current: bool) -> String {
         parts.push(format!("{unchecked} could not be checked"));
     }
     if has_current && passed > 0 {
-        parts.push(format!("{passed} {}", if passed == 1 { "stays as it is" } else { "stay as they are" }));
+        parts.push(format!("{passed} {} no usable update", if passed == 1 { "has" } else { "have" }));
     }
     if has_current && let current @ 1.. = checked.len() - passed {
         parts.push(format!("{current} {} up to date", if current == 1 { "is" } else { "are" }));

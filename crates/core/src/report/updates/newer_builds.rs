@@ -12,7 +12,8 @@ impl Outdated {
     pub(super) fn note_later_commit(&mut self, subject: Subject<'_>, commits: &CommitTags, reach: DateReach) {
         let Subject { image, facts, .. } = subject;
         if reach == DateReach::None {
-            self.notes.push(format!("an update takes no other commit; {} lists later ones", Command::Outdated));
+            self.notes
+                .push(format!("commit tags are not updated automatically; {} lists later commits", Command::Outdated));
             return;
         }
         if !self.is_pending {

@@ -93,9 +93,10 @@ impl Sampler {
             (_, error) if reports_full_disk(error) => {
                 SamplerTask::Ended("its disk is full, so no sampler can start".to_owned())
             }
-            (_, error) if Reason::of(error) == Reason::Pull => {
-                SamplerTask::Ended(format!("it cannot pull {}; set `probe_image` to a BusyBox that it can", self.image))
-            }
+            (_, error) if Reason::of(error) == Reason::Pull => SamplerTask::Ended(format!(
+                "{} cannot be pulled; name another BusyBox as `probe_image` in pinnace's configuration",
+                self.image
+            )),
             (_, error) => SamplerTask::Ended(format!("its sampler, with {}, failed: {}", self.image, clean(error))),
         })
     }

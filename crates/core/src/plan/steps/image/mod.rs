@@ -137,7 +137,7 @@ impl ImageStep {
         self.edits.iter().any(|edit| [MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL].contains(&edit.path.as_str()))
     }
 
-    pub(crate) fn only_restarts(&self) -> bool {
+    pub fn only_restarts(&self) -> bool {
         self.keeps_image() && !self.edits_parts() && !self.restores_settings()
     }
 

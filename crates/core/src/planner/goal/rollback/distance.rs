@@ -34,7 +34,10 @@ fn age_note(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Opti
         {
             None
         }
-        _ => Some(Note::TargetLastUsed(way.name_beside(service), input.now.since(way.last_use()?))),
+        _ => {
+            let lead = if way.editable_fields.image == service.image() { "" } else { "image " };
+            Some(Note::TargetLastUsed(format!("{lead}{}", way.name_beside(service)), input.now.since(way.last_use()?)))
+        }
     }
 }
 
