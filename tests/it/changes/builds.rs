@@ -95,16 +95,16 @@ impl Stack {
         })
     }
 
-    /// Kills its container, and returns the id of the image that the next one runs.
+    /// Lets Docker replace its task, and returns the id of the image that the next one runs. A kill would count as a crash of the
+    /// revision, and later plans would doubt that by how long the task happened to live.
     fn restarted_id(&self) -> String {
         let containers = format!("docker ps -q -f name={}", self.service());
-        let killed = self.docker(&format!("docker kill $({containers})"));
+        let replaced = self.docker(&containers);
+        self.docker(&format!("docker service update --force --detach {}", self.service()));
         wait_for("the next task", 60, || {
-            Some(self.docker(&containers)).filter(|now| !now.is_empty() && *now != killed)
+            Some(self.docker(&containers)).filter(|now| !now.is_empty() && !now.contains(&replaced))
         });
-        wait_for("its recovery", 120, || (self.program.run(&["why", &self.service()]).code == Some(0)).then_some(()));
-        // The kill counts as a crash of the revision until a task has lived twice as long, which `wait` waits for.
-        self.program.run(&["wait", &self.service(), "--read-only"]).exit(0);
+        self.program.run(&["wait", &self.service(), "--read-only", "--settle=1"]).exit(0);
         self.running_id()
     }
 
