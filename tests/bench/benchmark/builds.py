@@ -1,4 +1,4 @@
-"""The picker over 1,000 commit tags of a distant registry, beside skopeo, on the simulator."""
+"""The picker over 1,100 commit tags of a distant registry, beside skopeo, on the simulator."""
 import contextlib
 import hashlib
 import socket
@@ -12,8 +12,10 @@ from benchmark.parts import free_port
 from benchmark.programs import COMPLETE, Console, run
 from benchmark.swarms import Proxy, simulated
 
-TAGS = [hashlib.sha1(str(build).encode(), usedforsecurity=False).hexdigest() for build in range(1000)]
-DATES = 30
+TAGS = [hashlib.sha1(str(build).encode(), usedforsecurity=False).hexdigest() for build in range(1100)]
+# So many are read without being asked for.
+DATES = 1000
+LISTED = rb"1,?100"
 LATENCY = 0.05
 KEYS = 200
 KEY_LIMIT = 0.008
@@ -66,7 +68,7 @@ def measure_dates(path: str, repository: str, registry: DistantRegistry) -> list
     def ours() -> float:
         with Console(path) as console:
             begun = open_picker(console)
-            lists.append(console.wait(rb"BUILT|commits|CHECK") - begun)
+            lists.append(console.wait(LISTED) - begun)
             took = wait_for_dates(console) - begun
             assert registry.take_pulls() >= DATES
             console.press(ESCAPE)
@@ -92,7 +94,7 @@ def measure_dates(path: str, repository: str, registry: DistantRegistry) -> list
     rival = f"`skopeo inspect`, 8 at a time {duration(statistics.median(times['skopeo']))}"
     return [
         row(f"Key to the list of {len(TAGS):,} commit tags", duration(statistics.median(lists))),
-        row(f"{DATES} dates in it", duration(statistics.median(times["ours"])), rival, ratio, verdict("at most 0.5 ×", ratio <= 0.5)),
+        row(f"{DATES:,} dates in it", duration(statistics.median(times["ours"])), rival, ratio, verdict("at most 0.5 ×", ratio <= 0.5)),
         row("Manifests read by a second opening", str(max(again)), limit=verdict("none", not any(again))),
     ]
 
@@ -102,7 +104,7 @@ def measure_keys(path: str) -> list[str]:
     for _ in range(OPTIONS.turns):
         with Console(path) as console:
             open_picker(console)
-            console.wait(rb"BUILT|commits|CHECK")
+            console.wait(LISTED)
             for _ in range(KEYS):
                 times.append(console.move(DOWN, UP)[0])
                 console.rest(0.01)

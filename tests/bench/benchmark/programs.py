@@ -15,7 +15,7 @@ import tomllib
 from benchmark.figures import OPTIONS, ROOT
 
 SCREEN = (60, 200)
-LIST_COLUMN = 31  # where the list of services begins on it
+LIST_COLUMN = 24  # the lists of clusters and nodes end before it
 # The heading of the services, once the swarm has answered.
 COMPLETE = re.compile(rb"checking \d|services? (?:healthy|up)|need attention|needs attention")
 FRAME_END = b"\x1b[?25l"

@@ -299,7 +299,8 @@ pub fn pace(state: &State) -> TickRate {
     };
     let waits =
         |screen: &OpenScreen| matches!(screen, OpenScreen::Plan(plan) if plan.each().any(|part| part.waits.is_some()));
-    if state.screens.iter().any(typed) || reading_time::ends_at(state).is_some() {
+    let is_put_off = matches!(state.screens.last(), Some(OpenScreen::Chooser(chooser)) if chooser.has_news);
+    if is_put_off || state.screens.iter().any(typed) || reading_time::ends_at(state).is_some() {
         TickRate::Quiet
     } else if changes::is_moving(state)
         || state.model.cluster().facts.awaited().is_some()

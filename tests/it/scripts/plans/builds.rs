@@ -287,3 +287,16 @@ async fn an_update_skips_what_is_named_and_what_fits_no_node() {
     desk.wait("the tag that fits", 30, |text| text.contains("patch 1.0.1") && text.contains("1.0.2 is not built"))
         .await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_long_list_is_not_sorted_anew_while_the_cursor_moves() {
+    let (operator, _requests) = RegistryRequests::of(&Swarm::of(&commits(300)));
+    let mut desk = console(&operator).await;
+    desk.press("I");
+    desk.wait("the tags", 10, |text| text.contains("300 tags") && text.contains("runs now")).await;
+    for _ in 0..20 {
+        desk.press("down up");
+        desk.pass(100, |desk| assert!(!desk.text().contains(&short(300)), "{}", desk.text())).await;
+    }
+    desk.wait("the newest build", 10, |text| text.contains(&short(300)) && !text.contains("no date yet")).await;
+}

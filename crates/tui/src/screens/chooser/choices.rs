@@ -257,8 +257,7 @@ impl Choices {
     /// Returns the queries for the list, and for the rows on the screen. If the rate limit of the registry is nearly used up, only
     /// the chosen row is asked for.
     pub(super) fn queries(&self, facts: &Facts, shown: &[Choice], chosen: Option<&Choice>) -> BTreeSet<FactQuery> {
-        let mut wants = self.tags.date_queries.clone();
-        wants.extend(self.tags.repository.clone().map(FactQuery::Tags));
+        let mut wants = BTreeSet::from_iter(self.tags.repository.clone().map(FactQuery::Tags));
         if let Some(Completed::Needs(needed)) = &self.typed {
             wants.extend(needed.iter().cloned());
         }

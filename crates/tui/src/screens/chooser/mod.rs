@@ -42,6 +42,9 @@ use crate::widgets::line_input::{LineInput, edits_line};
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[Action::Open, Action::Complete, Action::Filter, Action::Copy, Action::Details];
 
+/// A list of more tags takes in news only after a pause: to build it anew for each date that arrives would keep keys waiting.
+const LONG: usize = 100;
+
 #[derive(Clone, Debug)]
 pub struct ChooserState {
     request: ImageRequest,
@@ -60,7 +63,21 @@ pub struct ChooserState {
     top: usize,
     /// The checks of the images that were on the screen since the last news.
     checks: BTreeMap<String, Vec<Check>>,
-    is_outdated: bool,
+    rows: RowsAge,
+    /// Set if the rows do not show all that is known yet.
+    pub(crate) has_news: bool,
+    /// When the cursor last moved, or the rows were built.
+    stirred_at: Time,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum RowsAge {
+    /// They are those of another text.
+    Outdated,
+    /// Their dates may still have to be asked for.
+    New,
+    /// Those of a long list were asked for, and are not looked at again with each key.
+    Asked,
 }
 
 /// What has become of the text in the line.
@@ -107,7 +124,9 @@ impl ChooserState {
             moved_to: None,
             top: 0,
             checks: BTreeMap::new(),
-            is_outdated: true,
+            rows: RowsAge::Outdated,
+            has_news: false,
+            stirred_at: Time::default(),
             request,
         }
     }
@@ -156,7 +175,7 @@ impl ChooserState {
         self.is_typing = true;
         self.typed = TypedText::Open;
         if self.line.text() != before {
-            (self.typed_at, self.moved_to, self.is_outdated) = (Some(model.now), None, true);
+            (self.typed_at, self.moved_to, self.rows) = (Some(model.now), None, RowsAge::Outdated);
         }
     }
 
@@ -320,6 +339,7 @@ impl Screen for ChooserState {
                 };
                 let at = if self.at().is_none() && action == Action::Down { 0 } else { moved };
                 self.moved_to = self.choices.rows.get(at).map(|choice| choice.id().to_owned());
+                self.stirred_at = model.now;
             }
         }
         ActionOutcome::Handled
@@ -353,16 +373,22 @@ impl Screen for ChooserState {
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
-        self.typed_at.take_if(|at| model.now.since(*at) >= TYPING_PAUSE);
-        if news.knowledge {
-            self.checks.clear();
-            self.is_outdated = true;
+        let is_long = self.choices.tags.all.len() > LONG;
+        if is_long && self.rows == RowsAge::New && self.typed_at.is_none() {
+            self.rows = RowsAge::Asked;
         }
+        self.typed_at.take_if(|at| model.now.since(*at) >= TYPING_PAUSE);
+        self.has_news |= news.knowledge;
         if !news.is_on_top {
             return;
         }
-        if std::mem::take(&mut self.is_outdated) {
+        let is_calm = !is_long || model.now.since(self.stirred_at) >= TYPING_PAUSE;
+        if self.rows == RowsAge::Outdated || (self.has_news && is_calm) {
             self.choices = Choices::of(model, &self.request, &self.doc, self.line.text().trim(), self.reach);
+            (self.rows, self.stirred_at) = (RowsAge::New, model.now);
+            if std::mem::take(&mut self.has_news) {
+                self.checks.clear();
+            }
         }
         self.top = scrolled(self.top, (self.scroll().at, 1), Self::layout(model).1.page(), self.choices.rows.len());
         let unchecked = self.shown(model).iter().filter(|choice| !self.checks.contains_key(&choice.image));
@@ -371,7 +397,7 @@ impl Screen for ChooserState {
     }
 
     fn refresh(&mut self, _: &Model) {
-        self.reach = DateReach::All;
+        (self.reach, self.rows) = (DateReach::All, RowsAge::Outdated);
     }
 
     fn in_view(&self, model: &Model, _: ClusterId) -> Vec<ServiceId> {
@@ -389,6 +415,9 @@ impl Screen for ChooserState {
         );
         if self.typed_at.is_some() {
             return wants;
+        }
+        if self.rows != RowsAge::Asked {
+            wants.extend(self.choices.tags.date_queries.iter().cloned());
         }
         wants.extend(self.choices.queries(&cluster.facts, self.shown(model), self.chosen()));
         if let Some(choice) = self.chosen().filter(|choice| self.choices.is_worth_checking(choice, &cluster.facts)) {

@@ -14,7 +14,7 @@ use pinnace_core::image::registry::tags::{
 use pinnace_core::image::registry::{Build, FactQuery, Facts, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, covers};
 use pinnace_core::reference::ImageRef;
-use pinnace_core::reference::commit::digits_apart;
+use pinnace_core::reference::commit::{commit_in, digits_apart};
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
 use pinnace_core::timeline::RunVerdict;
 
@@ -36,6 +36,10 @@ pub(super) struct TagList {
     pub digits: usize,
     /// Set while some commits have no date, and so no place.
     pub coverage: Option<Coverage>,
+    /// Set if the registry was known to give dates for free when the list was made.
+    pub reads_dates: bool,
+    /// Set if each tag names its commit.
+    pub are_commits: bool,
     pub date_queries: BTreeSet<FactQuery>,
 }
 
@@ -170,7 +174,7 @@ impl<'a> CoveredServices<'a> {
     ) -> TagList {
         let mut proposals = self.proposals(cluster, doc);
         let keyword = proposals.first().filter(|proposal| !proposal.newer).cloned();
-        let mut list = TagList { repository: repository.cloned(), keyword, ..TagList::default() };
+        let mut list = TagList { repository: repository.cloned(), keyword, are_commits: true, ..TagList::default() };
         let Some(repository) = repository else { return list };
         if Some(repository) != self.repository().as_ref() {
             // A repository is typed, so proposals from other repositories are left out.
@@ -192,6 +196,7 @@ impl<'a> CoveredServices<'a> {
         });
         list.rolled_back = self.rolled_back(cluster, &list.all);
         list.is_complete = names.is_some_and(|tags| !tags.cut);
+        list.are_commits = list.all.iter().all(|image| commit_in(&image.tag).is_some());
         list.digits = digits_apart(list.all.iter().map(|image| image.tag.as_str()));
 
         let facts = &cluster.facts;
@@ -201,6 +206,7 @@ impl<'a> CoveredServices<'a> {
         let known = list.all.iter().filter(|image| image.here.is_some() || is_local);
         list.date_queries = Build::queries(known.map(|image| image.text.as_str()), facts);
         list.date_queries.extend(commits.queries(reach, facts));
+        list.reads_dates = ImageRef::parse(repository).is_ok_and(|image| facts.reads_dates(&image.host));
         list.coverage = commits.coverage(facts);
         list
     }

@@ -13,7 +13,7 @@ use pinnace_core::history::{EngineCopy, RollbackCandidate};
 use pinnace_core::image::registry::tags::{DateReach, ImageRunState, TagCandidate};
 use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
 use pinnace_core::pinning::short_forms::Completed;
-use pinnace_core::reference::commit::{DIGITS, commit_in};
+use pinnace_core::reference::commit::DIGITS;
 use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
@@ -50,11 +50,10 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) 
     let rows = &screen.choices.rows;
     let last = if matches!(screen.request.purpose, ImagePurpose::Rollback { .. }) { "NOTES" } else { "CHECK" };
     // Builds and the past arrive after the tags, so their columns have their room from the start.
-    let has_commits = screen.choices.tags.all.iter().any(|image| commit_in(&image.tag).is_none());
     let columns = [
         Column::new("TAG", Fit::Name),
         Column::new("BUILT", Fit::Whole).right().at_least(1),
-        Column::new("COMMIT", Fit::Optional).at_least(if has_commits { DIGITS } else { 0 }),
+        Column::new("COMMIT", Fit::Optional).at_least(if screen.choices.tags.are_commits { 0 } else { DIGITS }),
         Column::new("HERE", Fit::Text).sized(HERE),
         Column::new(last, Fit::Rest).at_least(CHECK),
     ];
@@ -137,12 +136,14 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
 fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String {
     let Some(image) = image.filter(|_| !matches!(choice.source, Source::Keyword)) else { return clean(&choice.image) };
     let is_listed = choices.tags.repository.as_deref() == Some(image.repository());
-    let is_twin =
-        |other: &Choice| other.image != choice.image && without_digest(&other.image) == image.without_digest();
+    let named = image.without_digest();
+    let is_twin = |other: &Choice| {
+        other.image.starts_with(named) && other.image != choice.image && without_digest(&other.image) == named
+    };
     let needs_digest =
         image.tag.is_some() && (matches!(choice.source, Source::Typed) || choices.rows.iter().any(is_twin));
     let digest = image.digest.as_ref().filter(|_| needs_digest).map(|digest| format!("@{}", digest.short()));
-    let tag = if is_listed { image.short_with(false, choices.tags.digits) } else { image.without_digest().to_owned() };
+    let tag = if is_listed { image.short_with(false, choices.tags.digits) } else { named.to_owned() };
     clean(&(tag + &digest.unwrap_or_default()))
 }
 
@@ -364,7 +365,7 @@ fn undated(model: &Model, screen: &ChooserState) -> Option<String> {
         format!("{host} is rate-limiting requests")
     } else if facts.allowance(&host).is_some() {
         format!("{host} counts each as a pull")
-    } else if facts.reads_dates(&host) && screen.reach != DateReach::All {
+    } else if tags.reads_dates && screen.reach != DateReach::All {
         format!("{} reads them", model.config.keymap.keys_for(screen.context(), Action::Refresh)?)
     } else {
         return None;
