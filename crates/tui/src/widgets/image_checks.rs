@@ -126,7 +126,10 @@ impl CheckedImage<'_> {
             Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
                 checks.push(Check::passed("built here", "No registry has it, but the node does."));
             }
-            Some((_, Fact::Unknown | Fact::Pending)) => checks.push(Check::waiting()),
+            // Its date may be known without the rest.
+            Some((image, Fact::Unknown | Fact::Pending)) => {
+                checks.extend(self.older(&image).into_iter().chain([Check::waiting()]));
+            }
             _ => {}
         }
         checks.extend(infos.iter().map(of_finding));

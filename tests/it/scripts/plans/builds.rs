@@ -300,3 +300,13 @@ async fn a_long_list_is_not_sorted_anew_while_the_cursor_moves() {
     }
     desk.wait("the newest build", 10, |text| text.contains(&short(300)) && !text.contains("no date yet")).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn each_older_build_is_marked_whatever_its_place_by_name() {
+    let (operator, _requests) = RegistryRequests::of(&Swarm::of(&commits(60)));
+    let mut desk = console(&operator).await;
+    desk.press("I");
+    let is_marked =
+        |text: &str, build| text.lines().any(|line| line.contains(&short(build)) && line.contains("! older build"));
+    desk.wait("a mark on each", 30, |text| (52..=58).all(|build| is_marked(text, build))).await;
+}
