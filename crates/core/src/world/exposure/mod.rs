@@ -60,11 +60,11 @@ impl<'a> Exposure<'a> {
 
     /// Returns the other services of its group that may be members of its database, or of its db node.
     pub(crate) fn peers(self) -> impl Iterator<Item = &'a Service> {
-        let own = Database::server(self.service);
+        let Some(own) = Database::server(self.service) else { return Vec::new().into_iter() };
         let is_peer = move |other: &&Service| {
             other.id != self.service.id
                 && (!is_postgres(other) || member_of(other) == member_of(self.service))
-                && own.zip(Database::server(other)).is_some_and(|(own, other)| own.is_same_product(&other))
+                && Database::server(other).is_some_and(|other| own.is_same_product(&other))
         };
         cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
     }
@@ -144,7 +144,10 @@ impl<'a> Exposure<'a> {
     /// Returns the replicas of a primary, by their labels; none of any other service. Patroni's roles are read at each step instead.
     pub(crate) fn followers(self) -> Vec<&'a Service> {
         let is_primary = |service: &Service| MemberRole::of(service) == MemberRole::Primary;
-        self.peers().filter(|peer| is_primary(self.service) && !is_primary(peer)).collect()
+        if !is_primary(self.service) {
+            return Vec::new();
+        }
+        self.peers().filter(|peer| !is_primary(peer)).collect()
     }
 
     /// Returns whether its tasks can be moved unasked: nothing is at stake, and nothing is mounted that might be.
