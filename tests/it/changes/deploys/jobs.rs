@@ -23,7 +23,8 @@ fn a_job_mode_repeats_and_the_label_runs_once() {
     let said = with_mode.deploy(&json!({ "services": { "a": racing, "b": racing, "c": racing, "d": racing } }), &[]);
     assert!(said.has("times instead of 1"), "{said:?}");
     assert_eq!(said.code, Some(if said.has("keeps starting it") { 5 } else { 0 }), "{said:?}");
-    drop(with_mode);
+    // Its network stays until the end: a node may hold the subnet for longer than the manager does.
+    spare.remove_services();
 
     let label = json!({ "labels": { "pinnace.workload": "job" } });
     let stacks = [("true", 0), ("false", 1)].map(|(script, exit)| {
