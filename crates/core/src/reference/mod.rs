@@ -277,7 +277,7 @@ pub fn same(one: &str, other: &str) -> bool {
 }
 
 /// Returns whether a text names an image that something reports: by digest, or by tag if the text has no digest.
-pub(crate) fn is_named(text: &str, reported: &str) -> bool {
+pub fn is_named(text: &str, reported: &str) -> bool {
     same(text, reported) || (digest_of(text).is_none() && without_digest(reported) == text)
 }
 

@@ -3,17 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::history::evidence;
+use pinnace_core::history::images_had;
 use pinnace_core::image::direction::older_by;
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::pins::MANIFEST;
-use pinnace_core::reference::{ImageRef, Platform};
+use pinnace_core::reference::{ImageRef, Platform, is_named};
 use pinnace_core::swarm::{Node, Service};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
 use pinnace_core::text::size::size;
 use pinnace_core::time::age;
-use pinnace_core::timeline::RunVerdict;
 
 use crate::config::StyleRole;
 use crate::model::Model;
@@ -139,7 +138,7 @@ impl CheckedImage<'_> {
     /// Warns of a build that is older than what runs, unless the services have had it.
     fn older(&self, image: &ImageRef) -> Option<Check> {
         let ClusterState { world, facts, .. } = self.cluster;
-        let has_had = |service: &&Service| evidence(world, service, self.image).verdict == RunVerdict::Ran;
+        let has_had = |service: &&Service| images_had(world, service).into_iter().any(|had| is_named(self.image, had));
         let older_than = |service: &&Service| older_by(&ImageRef::parse(service.image()).ok()?, image, facts);
         let by = self.services.iter().find_map(older_than).filter(|_| !self.services.iter().any(has_had))?;
         Some(Check::new(

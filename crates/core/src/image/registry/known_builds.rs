@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::build::forget_shared_commits;
 use super::{Build, Fact, FactQuery, Facts, LocalImage, LocalOrigin, LookupError};
-use crate::reference::ImageRef;
+use crate::reference::{ImageRef, without_digest};
 
 impl Build {
     /// Returns the build that a reference names, as far as that was read.
@@ -14,7 +14,7 @@ impl Build {
             return facts.date(reference).known().or_else(local).cloned();
         };
         let whole = ImageRef::parse(reference).ok()?.by_digest(&digest);
-        let read = [&whole, reference]
+        let read = [&whole, reference, without_digest(reference)]
             .into_iter()
             .filter_map(|text| facts.date(text).known())
             .find(|build| build.digest == digest);
@@ -80,5 +80,31 @@ impl Facts {
     /// Returns whether the tags of a repository are those of the connected engine, because no registry has it.
     pub fn is_listed_locally(&self, repository: &str) -> bool {
         matches!(self.tags(repository), Fact::Known { via: super::FactSource::Engine, .. })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::image::registry::{Fact, FactSource, FactUpdate};
+    use crate::reference::Digest;
+    use crate::sample::NOW;
+
+    #[test]
+    fn the_date_of_a_tag_holds_for_the_digest_that_it_names() {
+        let digest = |digit: &str| format!("sha256:{}", digit.repeat(64));
+        let build = Build::new(Digest::parse(&digest("a")).unwrap(), Some(NOW), |_| None);
+        let mut facts = Facts::default();
+        facts.take(FactUpdate::Date(
+            "r.example/app:1".into(),
+            Fact::Known { value: build, at: NOW, via: FactSource::Registry },
+        ));
+        for (reference, is_known) in [
+            ("r.example/app:1".to_owned(), true),
+            (format!("r.example/app:1@{}", digest("a")), true),
+            (format!("r.example/app:1@{}", digest("b")), false),
+        ] {
+            assert_eq!(Build::of(&reference, &facts).is_some(), is_known, "{reference}");
+        }
     }
 }
