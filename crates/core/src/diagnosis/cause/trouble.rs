@@ -8,6 +8,7 @@ use super::rules::Beginning;
 use super::rules::limits::STILL_FAILING;
 use crate::history::rebuilt::ran_by_tag;
 use crate::history::{Deploy, Past};
+use crate::reference::same;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
@@ -201,7 +202,7 @@ pub(super) fn was_failing(world: &World, timeline: &Timeline<'_>, deploy: &Deplo
     let listed = listed.map(|run| (run.task.image.as_str(), run.task.since));
     let remembered = world.task_log(&service.id).remembered.iter().filter(|known| known.clue.is_failure());
     let failures = listed.chain(remembered.map(|known| (known.image.as_str(), known.clue.at)));
-    let failures = failures.filter(|(image, _)| deploy.images().is_none_or(|(_, brought)| *image != brought));
+    let failures = failures.filter(|(image, _)| deploy.images().is_none_or(|(_, brought)| !same(image, brought)));
     let shortly_before = written.before(STILL_FAILING + service.restart_delay)..written;
     failures.filter_map(|(_, at)| at).any(|at| shortly_before.contains(&at))
 }
