@@ -42,7 +42,7 @@ pub(super) fn add(
             }
             _ => what,
         };
-        let by = if entry.by().is_empty() { String::new() } else { format!(" · {}", entry.describe_author()) };
+        let by = if entry.by().is_empty() { String::new() } else { format!(" · by {}", entry.by()) };
         table.row([
             when(session, entry.at()).into(),
             name.into(),

@@ -382,7 +382,7 @@ codes! {
         "the engine's tasks";
     LikelyCause = "likely-cause", "warning":
         "The rollback takes a service because others that use it began to fail after its deploy. It is an info if that service fails too, or if you named it.";
-        "it looks healthy, but its last deploy is likely why shop_api, shop_worker fail";
+        "it looks healthy, but its last deploy likely breaks shop_api, shop_worker";
         "Read the reasons in `pinnace why`, and acknowledge.";
         "the diagnosis";
     OtherCause = "other-cause", "warning; info if the service runs, and only logs errors":

@@ -212,14 +212,14 @@ async fn a_server_that_is_blamed_for_the_errors_of_a_client_heads_their_incident
     pass(3600).await;
     let operator = incident.swarm.at("node-1");
     let status = operator.run(&["status", "shop"]).await;
-    assert!(status.has("shop_redis: likely why shop_docs fails") && status.has("affects"), "{status:#?}");
+    assert!(status.has("shop_redis: likely breaks shop_docs") && status.has("affects"), "{status:#?}");
     assert_eq!(status.out.matches("pinnace rollback").count(), 1, "{status:#?}");
     assert!(status.has("shop_redis changed from 1.0.0 to 1.0.7"), "{status:#?}");
     assert_eq!(rolled_back_by(&operator, &["shop"]).await, [REDIS]);
     operator.run(&["why", "shop"]).await.exit(0);
     let own = operator.run(&["rollback", DOCS, "--dry-run"]).await;
     assert!(own.has("likely because of shop_redis") && own.has("pinnace rollback shop_redis"), "{own:#?}");
-    assert!(operator.run(&["report", "--logs"]).await.has("likely why shop_docs fails. It affects shop_docs"));
+    assert!(operator.run(&["report", "--logs"]).await.has("likely breaks shop_docs. It affects shop_docs"));
 }
 
 #[tokio::test(start_paused = true)]

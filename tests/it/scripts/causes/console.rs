@@ -40,7 +40,7 @@ async fn a_lack_of_memory_offers_the_limit() {
 async fn the_root_stands_above_its_victims_and_names_them() {
     let incident = Incident::deaf_redis().await;
     incident.swarm.sim.with(|world| world.remove_service(WEB)).unwrap();
-    let (_operator, desk) = open(&incident, "likely why api, worker fail").await;
+    let (_operator, desk) = open(&incident, "likely breaks api, worker").await;
     let text = desk.text();
     let first = text.lines().find(|line| [" redis  ", " api  ", " worker  "].iter().any(|name| line.contains(name)));
     assert!(first.is_some_and(|row| row.contains(" redis  ")), "{text}");
@@ -51,7 +51,7 @@ async fn a_victim_and_its_stack_offer_the_way_back_of_the_root() {
     for (shown, keys) in [(API, "G"), ("shop_", "g g")] {
         let incident = Incident::deaf_redis().await;
         let clients = incident.swarm.specs(&[API, WORKER]).await;
-        let (_operator, mut desk) = open(&incident, "likely why").await;
+        let (_operator, mut desk) = open(&incident, "likely breaks").await;
         filter(&mut desk, shown);
         desk.press(keys);
         wait_for_footer(&mut desk, "R roll back redis").await;
@@ -81,7 +81,7 @@ async fn a_victim_shows_its_last_words_and_offers_to_start_a_root_that_was_scale
     let mut incident = Incident::of(SHOP);
     incident.scale(REDIS, 0);
     pass(30).await;
-    let (_operator, mut desk) = open(&incident, "likely why").await;
+    let (_operator, mut desk) = open(&incident, "likely breaks").await;
     filter(&mut desk, API);
     desk.press("G");
     desk.wait("the last words", 10, |text| text.contains("ENOTFOUND")).await;

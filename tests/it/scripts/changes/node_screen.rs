@@ -54,5 +54,5 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     swarm.fault(Fault::Node { name: "node-2".into(), to: "drain".into() });
     tokio::time::sleep(Duration::from_secs(2)).await;
     let status = second.run(&["status"]).await;
-    assert!(status.out.contains("node-2: drained, since when and by whom is not known"), "{}", status.out);
+    assert!(status.out.contains("node-2: drained since an unknown time"), "{}", status.out);
 }

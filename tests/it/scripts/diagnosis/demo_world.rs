@@ -70,7 +70,7 @@ async fn the_first_screen_names_the_service_that_breaks_two_others_and_its_rollb
     let (swarm, operator) = demo();
     let clients = swarm.specs(&["support_api", "support_worker"]).await;
     let mut desk = Desk::open(&operator, (120, 40));
-    desk.wait("the root", 10, |text| text.contains("likely why api, worker fail")).await;
+    desk.wait("the root", 10, |text| text.contains("likely breaks api, worker")).await;
     operator.run(&["rollback", "support", "--ack"]).await.exit(0);
     desk.wait("only the shop in trouble", 300, |text| text.contains("1 of 18 needs attention")).await;
     assert_eq!(swarm.specs(&["support_api", "support_worker"]).await, clients);

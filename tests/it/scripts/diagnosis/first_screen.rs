@@ -16,7 +16,7 @@ use crate::scripts::*;
 
 async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
     let mut desk = Desk::over(&[("prod", &operator.given)], size, "");
-    desk.wait("both incidents", 10, |text| text.contains("likely why") && text.contains("redsi")).await;
+    desk.wait("both incidents", 10, |text| text.contains("likely breaks") && text.contains("redsi")).await;
     desk.idle(6).await;
     desk
 }

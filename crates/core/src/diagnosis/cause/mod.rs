@@ -152,9 +152,9 @@ pub fn postmortem<'a>(world: &'a World, service: &'a Service) -> Option<&'a Post
     Trouble::of(world, service)?.postmortem()
 }
 
-/// Says that a service is the root of these: `likely why api, worker fail`.
+/// Says that a service is the root of these: `likely breaks api, worker`.
 pub fn blame<S: AsRef<str>>(victims: &[S]) -> String {
-    format!("likely why {} {}", join_names(victims, 3), if victims.len() == 1 { "fails" } else { "fail" })
+    format!("likely breaks {}", join_names(victims, 3))
 }
 
 fn names(world: &World, services: &[ServiceId]) -> Vec<String> {

@@ -177,16 +177,7 @@ impl<'a> HistoryEntry<'a> {
         if by == ANOTHER_TOOL { "another client".to_owned() } else { by }
     }
 
-    /// Says who did it, for people: `by ops`. Empty where that is never known.
-    pub fn describe_author(&self) -> String {
-        match (self, self.by()) {
-            (_, by) if by.is_empty() => by,
-            (Self::Event(event), _) if event.by.is_empty() => "outside pinnace".to_owned(),
-            (_, by) => format!("by {by}"),
-        }
-    }
-
-    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
+    /// Describes each edit that another tool made    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
     pub fn edits(&self) -> Vec<String> {
         let Self::Event(event) = self else { return Vec::new() };
         let (ExternalEventKind::Deployed { edits, .. } | ExternalEventKind::Service { edits, .. }) = &event.what else {
@@ -271,8 +262,8 @@ impl<'a> HistoryEntry<'a> {
                 }
                 ExternalEventKind::Registry { cause, .. } => format!("no answer to this machine: {cause}"),
                 ExternalEventKind::Node { condition, .. } => match condition.as_str() {
-                    "drained" => "gets no tasks · outside pinnace".to_owned(),
-                    "paused" => "gets no new tasks · outside pinnace".to_owned(),
+                    "drained" => format!("gets no tasks · by {ANOTHER_TOOL}"),
+                    "paused" => format!("gets no new tasks · by {ANOTHER_TOOL}"),
                     "down" => "found down".to_owned(),
                     "promoted" => "became a manager".to_owned(),
                     "demoted" => "became a worker".to_owned(),

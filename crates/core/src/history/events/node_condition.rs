@@ -62,7 +62,6 @@ impl NodeCondition {
     /// Describes the condition in one line: `drained 2h ago by ann: replace disk`.
     pub fn describe(&self, now: Time) -> String {
         let label = &self.label;
-        // Nobody sets a node to be down, so an author is missing only for what an operator does.
         let is_ordered = matches!(label.as_str(), "drained" | "paused");
         let ago = |at: Time| {
             if now.since(at).as_secs() < 60 { "just now".into() } else { format!("{} ago", age(now.since(at))) }
@@ -75,13 +74,11 @@ impl NodeCondition {
                 format!("{label}{at}{by}{why}")
             }
             ConditionOrigin::Found(at) if is_ordered && now.since(*at).as_secs() >= 60 => {
-                format!("{label} for {} or longer, by whom is not known", age(now.since(*at)))
+                format!("{label} for {} or longer", age(now.since(*at)))
             }
-            ConditionOrigin::Found(_) if is_ordered => format!("found {label} just now, by whom is not known"),
             ConditionOrigin::Found(at) => format!("found {label} {}", ago(*at)),
             ConditionOrigin::Reading => format!("{label}, reading the journal …"),
-            ConditionOrigin::Unknown if is_ordered => format!("{label}, since when and by whom is not known"),
-            ConditionOrigin::Unknown => format!("{label}, since when is not known"),
+            ConditionOrigin::Unknown => format!("{label} since an unknown time"),
         }
     }
 }
@@ -239,18 +236,18 @@ mod tests {
         let none = || Vec::new();
         let ann = "drained 2h ago by ann: replace disk";
         for (seen, events, told) in [
-            (none(), vec![], "drained, since when and by whom is not known"),
-            (none(), vec![found(30, "drained")], "drained for 30m or longer, by whom is not known"),
+            (none(), vec![], "drained since an unknown time"),
+            (none(), vec![found(30, "drained")], "drained for 30m or longer"),
             (drain().to_vec(), vec![], ann),
             (drain().to_vec(), vec![found(119, "drained"), found(50, "down"), found(40, "drained")], ann),
-            (drain().to_vec(), vec![found(50, "active")], "drained, since when and by whom is not known"),
+            (drain().to_vec(), vec![found(50, "active")], "drained since an unknown time"),
             (
                 drain().to_vec(),
                 vec![found(50, "active"), found(40, "drained"), found(20, "down"), found(10, "drained")],
-                "drained for 40m or longer, by whom is not known",
+                "drained for 40m or longer",
             ),
-            ([drain(), back()].concat(), vec![found(30, "drained")], "drained for 30m or longer, by whom is not known"),
-            (change(1, 120, ("active", "drain"), "-").to_vec(), vec![], "drained, since when and by whom is not known"),
+            ([drain(), back()].concat(), vec![found(30, "drained")], "drained for 30m or longer"),
+            (change(1, 120, ("active", "drain"), "-").to_vec(), vec![], "drained since an unknown time"),
             (drain()[..1].to_vec(), vec![], "drained, reading the journal …"),
         ] {
             let mut world = World::default();
@@ -275,9 +272,7 @@ mod tests {
     #[test]
     fn an_older_change_is_not_named_if_the_node_took_tasks_since() {
         let agent = sample::service("agent", "r/a:1");
-        for (created, told) in
-            [(130, "drained 2h ago by ann: replace disk"), (30, "drained, since when and by whom is not known")]
-        {
+        for (created, told) in [(130, "drained 2h ago by ann: replace disk"), (30, "drained since an unknown time")] {
             let mut world = World::default();
             let node = Node { availability: Availability::Drain, ..sample::node("a") };
             world.apply(Observation::Nodes(vec![node.clone()]), sample::NOW);
@@ -302,10 +297,10 @@ mod tests {
         let told = |world: &World| {
             node_conditions(world, &node).iter().map(|one| one.describe(sample::NOW)).collect::<Vec<_>>()
         };
-        assert_eq!(told(&world), ["down, since when is not known", "paused, reading the journal …"]);
+        assert_eq!(told(&world), ["down since an unknown time", "paused, reading the journal …"]);
         world.apply(Observation::Tickets(Vec::new()), sample::NOW);
         world.apply(Observation::Events(vec![found(30, "paused"), found(5, "down")]), sample::NOW);
-        assert_eq!(told(&world), ["found down 5m ago", "paused for 30m or longer, by whom is not known"]);
+        assert_eq!(told(&world), ["found down 5m ago", "paused for 30m or longer"]);
         assert_eq!(node_conditions(&world, &sample::node("a")), []);
     }
 }

@@ -143,7 +143,7 @@ impl TaskForecast {
             TaskFate::Stranded => ("stranded", true),
             TaskFate::MayStrand => ("may be stranded", true),
             TaskFate::Moves if self.returns_with.is_some() => ("returns changed", true),
-            TaskFate::Moves if self.was_failing => ("keeps failing", false),
+            TaskFate::Moves if self.was_failing => ("failed lately", false),
             TaskFate::Moves if self.is_last => ("briefly down", true),
             TaskFate::Moves => ("moves", false),
             TaskFate::Ends => ("ends", false),

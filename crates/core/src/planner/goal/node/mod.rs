@@ -425,7 +425,7 @@ mod tests {
         // What the plan says to move is what the change waits for.
         let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
-        assert_eq!(lines, [("briefly down", "web"), ("keeps failing", "crashing")]);
+        assert_eq!(lines, [("briefly down", "web"), ("failed lately", "crashing")]);
         assert_eq!(step.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
     }
 

@@ -61,7 +61,7 @@ pub(crate) fn check_cause(
             || (*scope == Scope::Group && input.world.member_ids(input.group).len() == 1);
         let severity = if is_healthy && !is_named { Severity::Warning } else { Severity::Info };
         let lead = if is_healthy { "it looks healthy, but " } else { "" };
-        let message = format!("{lead}its last deploy is {}", blame(&diagnosis.victims));
+        let message = format!("{lead}its last deploy {}", blame(&diagnosis.victims));
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
         let hint = Command::Why(victim.clone()) + " has the reasons";
         draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint));
