@@ -154,7 +154,10 @@ async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
 #[tokio::test(start_paused = true)]
 async fn two_outages_whose_victims_share_a_node_are_not_blamed_on_it() {
     let client = "[[service]]\nlike = 'shop'\nname = 'shop_reader'\nenv = ['DOCS=http://docs:80']";
-    let mut incident = Incident::of(&format!("{SHOP}\n{client}"));
+    // It works with another service of the name `redis`.
+    let stranger = "[[service]]\nlike = 'shop'\nname = 'blog_reader'\nstack = 'blog'\nnetworks = ['blog_default']\n\
+                    env = ['REDIS_URL=redis://redis:6379/0']";
+    let mut incident = Incident::of(&format!("{SHOP}\n{client}\n{stranger}"));
     incident.edit_task(WORKER, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
     pass(7200).await;
     incident.swarm.sim.with(|world| world.spoil("shop_files", "ERROR connect to docs:81: Connection refused")).unwrap();

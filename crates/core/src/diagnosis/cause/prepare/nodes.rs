@@ -42,8 +42,10 @@ pub(in crate::diagnosis::cause) fn is_about_machine(trouble: &Trouble<'_>) -> bo
 fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> bool {
     let world = trouble.world;
     let named = Complaint::of_crashes(trouble).named_services().into_iter().flat_map(|server| world.clients_of(server));
-    let hosts = trouble.last_words().into_iter().flat_map(|words| &words.addresses);
-    let naming = hosts.flat_map(|(host, _)| world.naming(*host));
+    let hosts = trouble.last_words().into_iter().flat_map(|words| &words.addresses).map(|(host, _)| *host);
+    // In another network, the name of a service means another host.
+    let outside = hosts.filter(|host| world.answering(trouble.service, *host).next().is_none());
+    let naming = outside.flat_map(|host| world.naming(host));
 
     // After its first crash, a client looks healthy until the second.
     let mut working = named
