@@ -122,11 +122,11 @@ fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool
     let returns = setting.node_returns.iter().filter(|event| event.node == node.id).map(|event| event.at);
     // A short restart leaves no event, only a write to the node. Networks and labels cause those too, and programs exit with 255.
     let written = node.written.filter(|_| task.exit_code != Some(255));
-    let shortly_before = Some(end.before(RECENT))..Some(end.before(SETTLED));
+    // One restart ends its tasks together, so not one that was gone before this one was created.
+    let shortly_before = Some(end.before(RECENT))..=task.created.max(Some(end.before(SETTLED)));
+    let mut others = tasks.iter().filter(|other| other.id != task.id && other.image == task.image);
     returns.chain(written).any(|at| Some(at) > task.created && at.apart(end) <= SETTLED)
-        && !tasks
-            .iter()
-            .any(|other| was_killed(other) && other.image == task.image && shortly_before.contains(&other.since))
+        && !others.any(|other| was_killed(other) && shortly_before.contains(&other.since))
 }
 
 fn uptime(service: &Service, state: RunState, slot: &[&Task], at: usize, listed_at: Time) -> Option<Bounds> {
@@ -221,6 +221,7 @@ mod tests {
             ("crashed:60", 2, false),
             ("unhealthy:60", 2, false),
             ("killed:60 killed:60", 2, false),
+            ("killed:1 killed:1", 2, false),
         ] {
             let node_returns = &[NodeReturn {
                 node: "a-id".into(),
