@@ -251,6 +251,10 @@ async fn no_innocent_deploy_is_blamed_and_a_guilty_one_is() {
         incident.release(ALSO_GOOD, good, onset.map(|second| (second, bad)));
         pass(onset.unwrap_or(0) + dice.one(&[30, 120, 600])).await;
         let advice = incident.advice().await;
-        assert_eq!(advice[1].contains("rollback"), onset == Some(0), "seed {seed}: {advice:?}\n{}", incident.story);
+        let story = format!("seed {seed}: {advice:?}\n{}", incident.story);
+        // The bounced mails came with the first release, and the second did not end them.
+        let blames_first = advice[0].contains(&format!("deploy from 1.0.0 to {GOOD}"));
+        assert!(!blames_first || good.starts_with("ERROR"), "{story}");
+        assert_eq!(advice[1].contains("rollback") && !blames_first, onset == Some(0), "{story}");
     }
 }
