@@ -177,7 +177,7 @@ impl<'a> HistoryEntry<'a> {
         if by == ANOTHER_TOOL { "another client".to_owned() } else { by }
     }
 
-    /// Describes each edit that another tool made    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
+    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
     pub fn edits(&self) -> Vec<String> {
         let Self::Event(event) = self else { return Vec::new() };
         let (ExternalEventKind::Deployed { edits, .. } | ExternalEventKind::Service { edits, .. }) = &event.what else {
