@@ -61,10 +61,8 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
     let words: Vec<String> = events(&operator, &[]).await.into_iter().map(|(word, _)| word).collect();
     assert_eq!(words.len(), 4, "{words:?}");
     let text = operator.run(&["history"]).await.exit(0).out;
-    assert!(
-        text.contains("deployed  shop_a: 2 (was bad)") && text.contains("drained   node-3: gets no tasks · outside"),
-        "{text}"
-    );
+    assert!(text.contains("deployed  shop_a: 2 (was bad)"), "{text}");
+    assert!(text.contains("drained   node-3: gets no tasks · by another tool"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
