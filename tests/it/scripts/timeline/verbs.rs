@@ -236,11 +236,13 @@ async fn wait_watches_a_client_whose_database_is_back() {
 
 #[tokio::test(start_paused = true)]
 async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
-    for is_scaled in [false, true] {
+    for (tag, is_scaled) in [("2", false), ("2", true), ("stable", false), ("stable", true)] {
         let swarm = swarm(&[("1", "run"), ("2", "exit-after:3:1")], &[service("api", "1", "")]);
+        let broken = swarm_sim::reference(&format!("{HUB}/app:2")).unwrap();
+        swarm.sim.with(|world| world.registries.get_mut(HUB).unwrap().tag("stable", &broken, None)).unwrap();
         swarm.at("node-1").run(&["apply", "s_api", "--pin", "2"]).await.exit(1);
         pass(1).await;
-        release(&swarm, "s_api", "2");
+        release(&swarm, "s_api", tag);
         pass(12).await;
         if is_scaled {
             // Now only Docker's events show the deploy.
@@ -248,7 +250,7 @@ async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
         }
         for verb in ["status", "why"] {
             let said = ask(&swarm, &[verb, "s_api"]).await.json();
-            assert_eq!(said["services"][0]["diagnosis"]["suspects"][0]["kind"], "deploy", "{verb}: {said:#}");
+            assert_eq!(said["services"][0]["diagnosis"]["suspects"][0]["kind"], "deploy", "{verb}, {tag}: {said:#}");
         }
     }
 }
