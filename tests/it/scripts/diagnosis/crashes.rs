@@ -40,10 +40,11 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
 
 #[tokio::test(start_paused = true)]
 async fn a_crowded_list_keeps_the_exit_code() {
-    let mut world = WORLD.to_owned();
+    // With what exit code 137 may mean, the whole explanation is too long for its line.
+    let mut world = format!("{WORLD}\n[[image]]\nref = '{HUB}/app:killed'\nbehaviour = 'exit-after:11:137'\n");
     world.extend((0..30).map(|number| {
         format!(
-            "\n[[service]]\nname = 'crowd-with-long-names-{number}'\nimage = '{HUB}/app:loops'\n\
+            "\n[[service]]\nname = 'crowd-with-long-names-{number}'\nimage = '{HUB}/app:killed'\n\
              spec.TaskTemplate.RestartPolicy = {{ Condition = 'any', Delay = 500000000 }}\n"
         )
     }));
@@ -56,8 +57,5 @@ async fn a_crowded_list_keeps_the_exit_code() {
     };
     desk.wait("a page of crashes", 60, |text| rows(text).len() == 6).await;
     let text = desk.text();
-    assert!(
-        rows(&text).iter().all(|row| (row.contains("exit 1") || row.contains("code 1")) && !row.contains('…')),
-        "{text}"
-    );
+    assert!(rows(&text).iter().all(|row| row.contains("exit 137") && !row.contains('…')), "{text}");
 }
