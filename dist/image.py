@@ -55,13 +55,14 @@ def main(program, architecture, version, out):
         "rootfs": {"type": "layers", "diff_ids": [layer["digest"]]},
     })
     manifest = blob("manifest.v1+json", {"schemaVersion": 2, "mediaType": OCI + "manifest.v1+json", "config": config, "layers": [layer]})
-    names = {"org.opencontainers.image.ref.name": version, "io.containerd.image.name": f"docker.io/library/pinnace:{version}"}
+    tags = [version, "latest"]
+    names = [{"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": f"docker.io/library/pinnace:{tag}"} for tag in tags]
     path = "blobs/{}".format
     files = {
-        "index.json": {"schemaVersion": 2, "manifests": [{**manifest, "annotations": names}]},
+        "index.json": {"schemaVersion": 2, "manifests": [{**manifest, "annotations": name} for name in names]},
         "manifest.json": [{
             "Config": path(config["digest"].replace(":", "/")),
-            "RepoTags": [f"pinnace:{version}", "pinnace:latest"],
+            "RepoTags": [f"pinnace:{tag}" for tag in tags],
             "Layers": [path(layer["digest"].replace(":", "/"))],
         }],
         "oci-layout": {"imageLayoutVersion": "1.0.0"},
