@@ -87,7 +87,7 @@ impl<'a> DrainForecast<'a> {
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
-            "the drain does not wait for its new task".clone_into(&mut why);
+            "the drain does not wait for a new task".clone_into(&mut why);
         }
         let is_changed = has_successor && !matches_target(task, service, &service.editable_fields);
         TaskForecast {
