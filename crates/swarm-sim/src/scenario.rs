@@ -74,6 +74,7 @@ struct NodeText {
     architecture: Option<String>,
     availability: Option<String>,
     labels: BTreeMap<String, String>,
+    clock_ahead: i64,
 }
 
 /// A step of a world's history before the start.
@@ -179,6 +180,7 @@ impl Scenario {
 
     fn node(world: &mut World, node: &NodeText) -> Result<(), String> {
         let id = world.add_node(&node.name, node.manager, node.architecture.as_deref().unwrap_or("x86_64"));
+        world.set_clock(&id, node.clock_ahead).map_err(|refusal| wrong(refusal.message))?;
         if node.labels.is_empty() && node.availability.is_none() {
             return Ok(());
         }

@@ -16,6 +16,7 @@ use pinnace_core::swarm::{GroupKey, HealthState, Node, RollbackOrigin, Service, 
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::Health;
+use pinnace_core::timeline::limits::LARGE_CLOCK_DIFFERENCE;
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusPort,
     StatusReturned, StatusRolledBack, StatusService,
@@ -106,8 +107,11 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
             .extend(own.iter().map(|condition| clean(&format!("{}: {}", node.hostname, condition.describe(read_at)))));
         let diagnosis = diagnose_node(&world, &facts, node);
         conditions.extend(diagnosis.as_ref().map(|found| format!("{}: {}", node.hostname, blame(&found.victims))));
+        let clock_ahead_seconds = large_clock_lead(&session, node);
+        conditions.extend(clock_ahead_seconds.map(|seconds| status_text::clock_difference(&node.hostname, seconds)));
         status.nodes.push(StatusNode {
             diagnosis,
+            clock_ahead_seconds,
             hostname: node.hostname.clone(),
             role: node.role.to_string(),
             state: node.state.to_string(),
@@ -125,6 +129,13 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     let is_blocked = world.degradation().is_some_and(|limit| limit.blocks_changes());
     let trouble = trouble || !returned.is_empty();
     Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
+}
+
+/// Returns by how many seconds a node's clock is ahead of the leader's, if the difference is worth a mention.
+fn large_clock_lead(session: &Session, node: &Node) -> Option<i64> {
+    let millis = session.cluster.docker.clock_lead(&node.id).0;
+    let seconds = (millis + 500).div_euclid(1000);
+    (seconds.unsigned_abs() >= LARGE_CLOCK_DIFFERENCE.as_secs()).then_some(seconds)
 }
 
 fn returned_of(returned: &Returned, now: Time) -> StatusReturned {

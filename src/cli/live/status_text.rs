@@ -1,6 +1,7 @@
 //! Lays out `pinnace status`: the services, the verdict, and then what is wrong and what to do.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::SuspectKind;
@@ -18,7 +19,7 @@ use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sentence::statement;
-use pinnace_core::time::{Time, age};
+use pinnace_core::time::{Time, age, span};
 use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
 use pinnace_core::world::{Membership, World};
 
@@ -83,6 +84,15 @@ pub(super) fn print(
 
 pub(super) fn ago(at: Time, now: Time) -> String {
     format!("{} ago", age(now.since(at)))
+}
+
+/// Describes a node whose clock is so many seconds ahead of the leader's, or behind.
+pub(super) fn clock_difference(node: &str, seconds: i64) -> String {
+    let difference = span(Duration::from_secs(seconds.unsigned_abs()));
+    let direction = if seconds > 0 { "ahead of" } else { "behind" };
+    format!(
+        "{node}: its clock was {difference} {direction} the leader's when it last reported a task; check NTP on both nodes"
+    )
 }
 
 fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> Table {

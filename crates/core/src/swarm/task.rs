@@ -70,7 +70,7 @@ impl Task {
     }
 
     /// Returns whether the engine rejected it because its node stopped satisfying its constraints.
-    pub(crate) fn was_evicted(&self) -> bool {
+    pub fn was_evicted(&self) -> bool {
         self.state == TaskState::Rejected && self.reason() == Reason::Evicted
     }
 

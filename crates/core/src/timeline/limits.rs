@@ -4,6 +4,8 @@ use std::time::Duration;
 
 /// By how much the times of one event differ between a service, its tasks and their nodes.
 pub const SLACK: Duration = Duration::from_secs(3);
+/// `status` mentions a node whose clock differs from the leader's by this much.
+pub const LARGE_CLOCK_DIFFERENCE: Duration = Duration::from_secs(30);
 /// By how much the time of a write may lie outside the change that made it.
 pub(crate) const WRITE_TOLERANCE: Duration = Duration::from_secs(5);
 /// A program that cannot work at all usually ends sooner. It is the default settle time of a change.

@@ -95,6 +95,9 @@ pub struct StatusNode {
     /// The conditions in which it takes no new tasks, with their origin as far as it is known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<StatusCondition>,
+    /// By how many seconds its clock is ahead of the leader's, or behind if negative; absent unless the difference is large.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_ahead_seconds: Option<i64>,
     /// What is wrong with it and why; absent if there is nothing to say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,

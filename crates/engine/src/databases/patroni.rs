@@ -188,15 +188,21 @@ impl<'a> Patroni<'a> {
         secret: Option<&String>,
         effort: Effort,
     ) -> Result<Option<(Value, Source)>, String> {
-        let mut command = |file: Option<String>| {
+        let is_switchover = order["leader"].is_object();
+        let mut command = |host: &Container, file: Option<String>| {
             order["password_file"] = file.into();
+            if is_switchover {
+                let expires = self.docker.clock().now().after(EXPIRY);
+                order["until"] = (self.docker.clock_offset_of(&host.node).to_swarm(expires).millis() / 1000).into();
+            }
             ["python3", "-c", HELPER].map(str::to_owned).into_iter().chain([order.to_string()]).collect::<Vec<_>>()
         };
         let containers = || beside.iter().map(|(_, container)| container);
         let here = self.docker.info().await.map_err(|fault| fault.why())?.engine.node;
         let has_secret = |container: &&Container| secret.is_none_or(|name| container.secret_file(name).is_some());
         if let Some(local) = containers().filter(|container| container.node == here).find(has_secret) {
-            let output = self.docker.exec(local, &command(secret.and_then(|name| local.secret_file(name)))).await;
+            let output =
+                self.docker.exec(local, &command(local, secret.and_then(|name| local.secret_file(name)))).await;
             if let Ok(Ok(answer)) = output.as_deref().map(answer) {
                 return Ok(Some((answer, Source::Exec)));
             }
@@ -209,9 +215,9 @@ impl<'a> Patroni<'a> {
         let job = Job {
             name: self.job.name.clone(),
             change: self.job.change.clone(),
-            command: command(secret.map(|name| format!("/run/secrets/{name}"))),
+            command: command(host, secret.map(|name| format!("/run/secrets/{name}"))),
             secret: secret.cloned(),
-            variables: if order["leader"].is_object() { &LOGIN } else { &[] },
+            variables: if is_switchover { &LOGIN } else { &[] },
             ..Job::default()
         };
         let output = self.docker.run_job(host, job).await.map_err(|fault| fault.why())?;
@@ -232,9 +238,8 @@ impl<'a> Patroni<'a> {
             let group = live.by_network().into_iter().find(|group| group.iter().any(is_leader)).unwrap_or_default();
             let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|member| member.0.id == *id).map(|member| live.urls(member)).unwrap_or_default() });
             let access = &group.iter().copied().find(is_leader).ok_or("the primary's task has ended")?.0.access;
-            let until = self.docker.engine_seconds() + EXPIRY.as_secs().cast_signed();
             let order = json!({
-                "leader": named(leader), "candidate": named(candidate), "until": until, "user": access.user, "failing": is_failing,
+                "leader": named(leader), "candidate": named(candidate), "user": access.user, "failing": is_failing,
             });
             let (answer, _) =
                 self.run(&live, &group, order, access.secret.as_ref(), Effort::Ask).await?.ok_or("no job may run")?;

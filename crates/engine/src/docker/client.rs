@@ -15,6 +15,7 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use pinnace_core::reference::Platform;
 use pinnace_core::swarm::Node;
+use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime};
@@ -30,6 +31,7 @@ use super::error::{DockerError, OLDEST_API};
 use super::held_specs::HeldSpecs;
 use super::http_client::{EngineCallLimits, HttpClient};
 use super::managers::{Manager, Managers};
+use super::node_clocks::NodeClocks;
 use crate::clock::Clock;
 use crate::http::HttpResponse;
 use crate::lock;
@@ -63,6 +65,7 @@ struct DockerInner {
     read_only: bool,
     /// The clock of the swarm's leader.
     offset: LeaderClock,
+    node_clocks: Mutex<NodeClocks>,
     calls: CallMonitor,
     api: Mutex<Option<String>>,
     held: Mutex<HeldSpecs>,
@@ -106,6 +109,7 @@ impl Docker {
             managers,
             read_only,
             offset,
+            node_clocks: Mutex::default(),
             calls,
             api,
             held: Mutex::default(),
@@ -161,6 +165,33 @@ impl Docker {
     /// Returns how far the leader's clock is ahead of this machine's, as far as it is known.
     pub(crate) fn clock_offset(&self) -> ClockOffset {
         self.inner.offset.get()
+    }
+
+    /// Returns how far a node's clock is ahead of the leader's; zero unless its tasks have shown a difference.
+    pub fn clock_lead(&self, node: &NodeId) -> ClockOffset {
+        ClockOffset(self.node_clocks().lead(node))
+    }
+
+    /// Returns how far a node's clock is ahead of this machine's.
+    pub(crate) fn clock_offset_of(&self, node: &NodeId) -> ClockOffset {
+        ClockOffset(self.clock_offset().0 + self.clock_lead(node).0)
+    }
+
+    pub(super) fn node_clocks(&self) -> std::sync::MutexGuard<'_, NodeClocks> {
+        lock(&self.inner.node_clocks)
+    }
+
+    pub(super) fn update_node_clocks(&self, update: impl FnOnce(&mut NodeClocks)) {
+        let mut clocks = self.node_clocks();
+        update(&mut clocks);
+        self.inner.offset.set_manager_lead(clocks.lead_of_connected_node());
+    }
+
+    /// Checks the estimate of a node's clock against the stamp of the newest line in one of its logs.
+    pub(super) fn check_node_clock(&self, node: &NodeId, stamp: SwarmTime) {
+        let lead = self.inner.offset.assumed_manager_lead();
+        let now = ClockOffset(self.clock_offset().0 + lead).to_swarm(self.clock().now());
+        self.update_node_clocks(|clocks| clocks.check_against_log(node, stamp, now, lead));
     }
 
     /// Learns the leader's clock from the time at which it wrote an object, whose event has just arrived.
@@ -401,11 +432,6 @@ impl Docker {
         let url = format!("{}/v{}{path}", self.base(), self.api().await?);
         let request = build(what, Method::POST, &url, body.to_string().into(), &[])?;
         self.good(what, self.http().call(what, request, limits).await?)
-    }
-
-    /// Returns the time by the leader's clock, in seconds since the Unix epoch.
-    pub(crate) fn engine_seconds(&self) -> i64 {
-        self.clock_offset().to_swarm(self.clock().now()).millis() / 1000
     }
 
     fn may_write(&self, what: &str) -> Result<(), DockerError> {

@@ -1,7 +1,7 @@
-//! Times of other machines on this machine's clock.
+//! The leader's clock, compared with this machine's.
 //!
-//! Every age on the screen is a difference of two times. The swarm's leader writes those of all objects, a node that of a
-//! task's state (swarmkit, `manager/state/store` and `agent/exec`), and this machine's clock may disagree with both.
+//! Every age on the screen is a difference of two times. The swarm's leader writes those of all objects (swarmkit,
+//! `manager/state/store`), and this machine's clock may disagree with it. The clocks of the other nodes are in `node_clocks`.
 //!
 //! Any manager answers, and only its own clock is known at once. So its time counts until the leader's is known, from
 //! events: they have the time at which the leader wrote the object, and arrive a moment later.
@@ -9,12 +9,11 @@
 use std::sync::Mutex;
 
 use crate::lock;
-use pinnace_core::swarm::TaskState;
 use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
 /// The least difference between two clocks that is corrected, in milliseconds: an HTTP date has whole seconds only, and
 /// its answer was on its way for a while.
-const LEAST: i64 = 5_000;
+pub(super) const LEAST: i64 = 5_000;
 
 /// The least time between two events that confirm each other, in milliseconds: a manager that was cut off gets those of
 /// minutes at once.
@@ -30,6 +29,8 @@ struct LearnedOffset {
     offset: i64,
     /// Set once the leader's clock is known.
     is_of_leader: bool,
+    /// How far the answering manager's clock is ahead of the leader's, in milliseconds.
+    manager_lead: i64,
     /// The offset that the last event showed, and the time of its arrival.
     last: Option<(i64, Time)>,
 }
@@ -67,26 +68,20 @@ impl LeaderClock {
         }
     }
 
-    pub(super) fn get(&self) -> ClockOffset {
-        ClockOffset(lock(&self.0).offset)
+    /// Sets how far the answering manager's clock is ahead of the leader's, in milliseconds.
+    pub(super) fn set_manager_lead(&self, lead: i64) {
+        lock(&self.0).manager_lead = lead;
     }
-}
 
-/// Returns the time at which a task entered its state, by the leader's clock as far as possible. The node's clock says
-/// it; if that is not between the task's creation and its last write, the node's clock is wrong.
-pub(super) fn entered(
-    state: &TaskState,
-    by_node: Option<SwarmTime>,
-    created: Option<SwarmTime>,
-    written: Option<SwarmTime>,
-) -> Option<SwarmTime> {
-    match (by_node, created, written) {
-        (Some(at), Some(created), Some(written)) if created <= written && !(created..=written).contains(&at) => {
-            // A running task was written last when it started. The end of another one is not known: a life that is too
-            // long would prove a run that never was.
-            Some(if *state == TaskState::Running || at > written { written } else { created })
-        }
-        _ => by_node,
+    /// Returns the part of that lead which [`Self::get`] subtracts: none, once events have shown the leader's own clock.
+    pub(super) fn assumed_manager_lead(&self) -> i64 {
+        let known = lock(&self.0);
+        if known.is_of_leader { 0 } else { known.manager_lead }
+    }
+
+    pub(super) fn get(&self) -> ClockOffset {
+        let lead = self.assumed_manager_lead();
+        ClockOffset(lock(&self.0).offset - lead)
     }
 }
 
@@ -133,21 +128,5 @@ mod tests {
         offset.hear(swarm(30_000 - hour), Time(30_100));
         offset.hear(swarm(32_000 - hour), Time(32_100));
         assert_eq!(offset.get().0, -hour - 100);
-    }
-
-    #[test]
-    fn a_node_whose_clock_is_off_does_not_lengthen_a_run() {
-        let (created, written) = (Some(swarm(1_000)), Some(swarm(5_000)));
-        for (state, by_node, at) in [
-            (TaskState::Running, 4_900, 4_900),
-            // Three hours behind, and three hours ahead.
-            (TaskState::Running, -10_795_100, 5_000),
-            (TaskState::Running, 10_804_900, 5_000),
-            (TaskState::Failed, -10_795_100, 1_000),
-            (TaskState::Failed, 10_804_900, 5_000),
-        ] {
-            assert_eq!(entered(&state, Some(swarm(by_node)), created, written), Some(swarm(at)), "{state} {by_node}");
-        }
-        assert_eq!(entered(&TaskState::Running, Some(swarm(7)), None, None), Some(swarm(7)));
     }
 }

@@ -518,7 +518,7 @@ mod tests {
             list(file, |raw| json_decoder::service(raw, ClockOffset::default()));
         }
         for file in ["base-tasks-list-all.json", "A0-tasks-exit1.json"] {
-            list(file, |raw| json_decoder::TaskDecoder::new(true, ClockOffset::default()).read(raw));
+            list(file, |raw| json_decoder::TaskDecoder::new(true).read(raw));
         }
         let config = json!({"ID": "a", "Version": {"Index": 7}, "CreatedAt": "2026-11-20T08:50:28.93124389Z",
         "Spec": {"Name": "pinnace.s.x.1", "Labels": {"pinnace.v": "1"}, "Data": "e30="}});

@@ -3,9 +3,11 @@
 //! bollard is not used here: it cannot request details, which name the task and the node of a line. And it takes a frame of
 //! type 3 for an error of the call, though the engine only says by it that the logs of one node are unavailable (observed on 26.1).
 //!
-//! An engine stores a long line in pieces of 16 KiB, and sends each with the time and details of the whole line in front. Only
-//! the last one ends with a line break. In the log of a terminal, which has no frames, nothing else separates them (observed on
-//! 28.5, with the drivers `json-file` and `local`).
+//! An engine stores a long line in pieces of 16 KiB, and sends each with a time and details in front. Only the last piece ends
+//! with a line break. The drivers `json-file` and `local` give all pieces the time of the first, and journald gives each its own.
+//! In the log of a terminal, which has no frames, only those headers separate the pieces (observed on 28.5).
+//!
+//! A node stamps its lines, and applies `since`, by its own clock. This module converts both to this machine's clock.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -34,6 +36,8 @@ const TIME: usize = 30;
 const TASK: &str = "com.docker.swarm.task.id=";
 /// The silence after which a piece in the log of a terminal counts as complete.
 const PAUSE: Duration = Duration::from_secs(2);
+/// The longest wait for the newest lines of a log, against which the nodes' clocks are checked.
+const CLOCK_CHECK: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogTarget<'a> {
@@ -59,6 +63,8 @@ pub struct LogPiece {
     pub source: LogOrigin,
     /// The time by this machine's clock; `None` where the line has none.
     pub at: Option<Time>,
+    /// The time as its node stamped it.
+    pub stamp: Option<SwarmTime>,
     /// The task's id, where the engine states it.
     pub task: Option<String>,
     /// The node's id, where the engine states it.
@@ -67,9 +73,7 @@ pub struct LogPiece {
     pub text: Bytes,
     /// Set if the line goes on in another piece.
     pub is_partial: bool,
-    /// The hash of the stream, the task and the time to the nanosecond, which the pieces of one line share.
-    pub line: u64,
-    /// The hash of `line` and the text. Two pieces of a line may have the same one.
+    /// The hash of the stream, the task, the time to the nanosecond and the text. Two pieces of a line may have the same one.
     pub hash: u64,
 }
 
@@ -81,7 +85,9 @@ pub struct LogStream {
     ready: VecDeque<LogPiece>,
     over: bool,
     docker: Docker,
-    _turn: LongTurn,
+    /// Set if the nodes were asked for earlier lines than are wanted, because their clocks differ.
+    skips_before: Option<Time>,
+    turn: LongTurn,
 }
 
 impl Docker {
@@ -106,6 +112,25 @@ impl Docker {
         of: LogTarget<'_>,
         range: LogRange,
     ) -> Result<LogStream, DockerError> {
+        let Some((slowest, _)) = self.node_clocks().extremes() else { return self.open_log(turn, of, range).await };
+
+        let mut newest = self.open_log(turn, of, LogRange { tail: Some(1), ..LogRange::default() }).await?;
+        let check = async {
+            while let Some(Ok(piece)) = newest.next().await {
+                if let Some((node, stamp)) = piece.node.zip(piece.stamp) {
+                    self.check_node_clock(&node, stamp);
+                }
+            }
+        };
+        // A node that does not answer keeps the stream open.
+        let _ = timeout(CLOCK_CHECK, check).await;
+
+        let since = range.since.map(|since| Time(since.0 + slowest));
+        let stream = self.open_log(newest.into_turn(), of, LogRange { since, ..range }).await?;
+        Ok(LogStream { skips_before: range.since, ..stream })
+    }
+
+    async fn open_log(&self, turn: LongTurn, of: LogTarget<'_>, range: LogRange) -> Result<LogStream, DockerError> {
         let path = match of {
             LogTarget::Service(id) => format!("/services/{}/logs", encoded(id)),
             LogTarget::Task(id) => format!("/tasks/{}/logs", encoded(id)),
@@ -117,11 +142,25 @@ impl Docker {
         let query = format!("stdout=1&stderr=1&timestamps=1&details=1&tail={tail}&follow={follow}{since}");
         let body = self.get_stream("reading logs", &format!("{path}?{query}")).await?;
         let (left, ready) = (BytesMut::new(), VecDeque::new());
-        Ok(LogStream { body, left, framed: None, ready, over: false, docker: self.clone(), _turn: turn })
+        Ok(LogStream { body, left, framed: None, ready, over: false, docker: self.clone(), skips_before: None, turn })
     }
 }
 
 impl LogStream {
+    /// Closes the stream, and keeps its turn for another one.
+    fn into_turn(self) -> LongTurn {
+        self.turn
+    }
+
+    fn add_piece(&mut self, source: LogOrigin, received: &Bytes) {
+        let docker = &self.docker;
+        let piece =
+            read(source, received, |node| node.map_or(docker.clock_offset(), |node| docker.clock_offset_of(node)));
+        if piece.at.is_none() || piece.at >= self.skips_before {
+            self.ready.push_back(piece);
+        }
+    }
+
     /// Returns the next piece; `None` at the end. Safe to cancel.
     ///
     /// # Errors
@@ -189,17 +228,19 @@ impl LogStream {
             let mut frame = self.left.split_to(length.min(self.left.len())).freeze();
             while !frame.is_empty() {
                 let end = frame.iter().position(|byte| *byte == b'\n').map_or(frame.len(), |at| at + 1);
-                self.ready.push_back(read(source, &frame.split_to(end), self.docker.clock_offset()));
+                self.add_piece(source, &frame.split_to(end));
             }
         }
     }
 
     fn take_lines(&mut self, last: bool) {
         while let Some(end) = piece_end(&self.left) {
-            self.ready.push_back(read(LogOrigin::Out, &self.left.split_to(end).freeze(), self.docker.clock_offset()));
+            let piece = self.left.split_to(end).freeze();
+            self.add_piece(LogOrigin::Out, &piece);
         }
         if !self.left.is_empty() && (last || self.left.len() > MOST) {
-            self.ready.push_back(read(LogOrigin::Out, &self.left.split().freeze(), self.docker.clock_offset()));
+            let piece = self.left.split().freeze();
+            self.add_piece(LogOrigin::Out, &piece);
         }
     }
 }
@@ -231,12 +272,12 @@ fn parse_details(word: &[u8]) -> Option<&str> {
 }
 
 /// Parses `TIME KEY=VALUE,… TEXT`; a missing time or missing details are accepted.
-fn read(source: LogOrigin, received: &Bytes, offset: ClockOffset) -> LogPiece {
-    let (mut at, mut details, mut rest) = (None, "", &received[..]);
+fn read(source: LogOrigin, received: &Bytes, offset_of: impl Fn(Option<&NodeId>) -> ClockOffset) -> LogPiece {
+    let (mut stamp, mut details, mut rest) = (None, "", &received[..]);
     if let Some((word, after)) = first_word(rest)
         && let Some(time) = parse_time(word)
     {
-        (at, rest) = (Some(offset.to_local(time)), after);
+        (stamp, rest) = (Some(time), after);
     }
     if let Some((word, after)) = first_word(rest)
         && let Some(found) = parse_details(word)
@@ -244,18 +285,18 @@ fn read(source: LogOrigin, received: &Bytes, offset: ClockOffset) -> LogPiece {
         (details, rest) = (found, after);
     }
     let detail = |key: &str| details.split(',').find_map(|pair| pair.strip_prefix(key)).map(clean);
-    let line = hash_of((source == LogOrigin::Err, &received[..received.len() - rest.len()]));
+    let node = detail("com.docker.swarm.node.id=").map(NodeId::from);
     let text = rest.strip_suffix(b"\n");
     LogPiece {
         source,
-        at,
+        at: stamp.map(|stamp| offset_of(node.as_ref()).to_local(stamp)),
+        stamp,
         task: detail(TASK),
-        node: detail("com.docker.swarm.node.id=").map(NodeId::from),
+        node,
         text: received.slice_ref(text.unwrap_or(rest)),
         // A short piece without a line break is the last output of a container.
         is_partial: text.is_none() && rest.len() >= PIECE,
-        line,
-        hash: hash_of((line, rest)),
+        hash: hash_of((source == LogOrigin::Err, &received[..received.len() - rest.len()], rest)),
     }
 }
 
@@ -267,10 +308,10 @@ mod tests {
 
     #[test]
     fn a_line_with_details() {
-        let line = read(LogOrigin::Out, &format!("{HEADER}up 3\n").into(), ClockOffset::default());
+        let line = read(LogOrigin::Out, &format!("{HEADER}up 3\n").into(), |_| ClockOffset::default());
         assert_eq!(line.at.unwrap().to_string(), "2026-11-20T10:35:22.645Z");
         assert_eq!((line.task.as_deref(), line.node.as_deref(), &line.text[..]), (Some("t"), Some("n"), &b"up 3"[..]));
-        let report = read(LogOrigin::Engine, &"Error grabbing logs: rpc error".into(), ClockOffset::default());
+        let report = read(LogOrigin::Engine, &"Error grabbing logs: rpc error".into(), |_| ClockOffset::default());
         assert_eq!((report.at, &report.text[..]), (None, &b"Error grabbing logs: rpc error"[..]));
         assert!(!line.is_partial && !report.is_partial);
     }
@@ -280,7 +321,7 @@ mod tests {
         let piece = format!("{HEADER}{}", "x".repeat(PIECE));
         assert_eq!(piece_end(piece.as_bytes()), None);
         assert_eq!(piece_end(format!("{piece}{HEADER}end\r\n").as_bytes()), Some(piece.len()));
-        assert!(read(LogOrigin::Out, &piece.into(), ClockOffset::default()).is_partial);
+        assert!(read(LogOrigin::Out, &piece.into(), |_| ClockOffset::default()).is_partial);
         let quoting = format!("{HEADER}another log says {HEADER}up\r\n");
         assert_eq!(piece_end(quoting.as_bytes()), Some(quoting.len()));
     }

@@ -30,6 +30,7 @@ mod local_images;
 mod logs;
 mod managers;
 mod member_commands;
+mod node_clocks;
 mod node_ports;
 mod node_update;
 mod proposed;

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use futures_util::FutureExt as _;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::text::sanitize::clean;
@@ -14,6 +15,7 @@ use super::client::{Docker, encoded, filters, strs};
 use super::error::DockerError;
 use super::json_decoder;
 use super::json_decoder::TaskDecoder;
+use super::node_clocks::UndatedTask;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskFilter<'a> {
@@ -69,6 +71,7 @@ impl Docker {
         let body = self.get_bytes(what, "/nodes").await?;
         let nodes = listing(what, &body, |raw| json_decoder::node(raw, self.clock_offset()))?;
         self.note_platforms(&nodes.items);
+        self.update_node_clocks(|clocks| clocks.note_nodes(&nodes.items));
         Ok(nodes)
     }
 
@@ -107,12 +110,13 @@ impl Docker {
             TaskFilter::History(ids) => filters(&[("service", &strs(ids))]),
         };
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
-        let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)), self.clock_offset());
+        let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
         let mut listed = entries(what, &body)?;
         if matches!(which, TaskFilter::Running | TaskFilter::On(_)) {
             listed.retain(|raw| !super::jobs::is_job_task(raw));
         }
-        let mut tasks = readable(what, listed, |raw| decoder.read(raw));
+        let ApiListing { items, unreadable } = readable(what, listed, |raw| decoder.read(raw));
+        let mut tasks = ApiListing { items: self.date_tasks(items).await, unreadable };
         keep_newest_of_slots(&mut tasks.items);
         if let TaskFilter::History(ids) = which {
             let templates = ids.iter().filter_map(|id| {
@@ -122,6 +126,15 @@ impl Docker {
             self.held().rescue(templates, self.clock().now());
         }
         Ok(tasks)
+    }
+
+    /// Learns the nodes' clocks from these tasks, and then converts their times.
+    async fn date_tasks(&self, tasks: Vec<UndatedTask>) -> Vec<Task> {
+        let needs_nodes = self.node_clocks().needs_fresh_nodes(&tasks);
+        let trusts_nodes = !needs_nodes || self.list_nodes().boxed().await.is_ok();
+        self.update_node_clocks(|clocks| clocks.learn(&tasks, trusts_nodes));
+        let (leader, clocks) = (self.clock_offset(), self.node_clocks());
+        tasks.into_iter().map(|task| task.dated(leader, &clocks)).collect()
     }
 
     /// Sets the id of the swarm, unless it is empty or one is known. From then on, [`Docker::ping`] refuses an engine of another swarm.
@@ -138,7 +151,9 @@ impl Docker {
 
     pub async fn info(&self) -> Result<SystemInfo, DockerError> {
         let value: Value = self.get("reading the engine's info", "/info").await?;
-        Ok(read_info(&value, self.api().await?))
+        let info = read_info(&value, self.api().await?);
+        self.update_node_clocks(|clocks| clocks.note_connected_node(&info.engine.node));
+        Ok(info)
     }
 
     /// Reads the name of a network, by its id; a network that no longer exists has none.
@@ -240,9 +255,14 @@ mod tests {
 
     use super::*;
     use crate::docker::fake_engine::capture;
+    use crate::docker::node_clocks::NodeClocks;
 
     fn service(raw: &RawValue) -> Option<Service> {
         json_decoder::service(raw, ClockOffset::default())
+    }
+
+    fn task(raw: &RawValue) -> Option<Task> {
+        Some(TaskDecoder::new(true).read(raw)?.dated(ClockOffset::default(), &NodeClocks::default()))
     }
 
     fn each<T>(what: &str, body: &[u8], read: impl Fn(&RawValue) -> Option<T>) -> Result<Vec<T>, DockerError> {
@@ -255,7 +275,7 @@ mod tests {
     }
 
     fn tasks(name: &str) -> Vec<Task> {
-        each("x", capture(name).as_bytes(), |raw| TaskDecoder::new(true, ClockOffset::default()).read(raw)).unwrap()
+        each("x", capture(name).as_bytes(), task).unwrap()
     }
 
     #[test]
@@ -331,7 +351,7 @@ mod tests {
         assert_eq!(services[0].update.as_ref().unwrap().state, UpdateState::Other("pondering".into()));
         let body = br#"[{"ID":"t","ServiceID":"s","Status":{"State":"dreaming","Err":null},"Slot":"x","Spec":null},
             {"ID":"u","Status":[],"NodeID":null,"DesiredState":9}]"#;
-        let tasks = each("x", body, |raw| TaskDecoder::new(true, ClockOffset::default()).read(raw)).unwrap();
+        let tasks = each("x", body, task).unwrap();
         assert_eq!(tasks.len(), 2);
         assert_eq!(tasks[0].state, TaskState::Other("dreaming".into()));
         assert_eq!(each("x", b"null", |raw| json_decoder::node(raw, ClockOffset::default())).unwrap(), []);
@@ -352,9 +372,7 @@ mod tests {
         all.push(task(7, r#""Slot":2"#));
         all.push(task(8, r#""NodeID":"n""#));
         let body = format!("[{}]", all.join(","));
-        let mut tasks = listing("x", body.as_bytes(), |raw| TaskDecoder::new(false, ClockOffset::default()).read(raw))
-            .unwrap()
-            .items;
+        let mut tasks = listing("x", body.as_bytes(), self::task).unwrap().items;
         keep_newest_of_slots(&mut tasks);
         let ids: Vec<_> = tasks.into_iter().map(|one| one.id).collect();
         let newest = (2951..3000).rev().map(|at| at.to_string());

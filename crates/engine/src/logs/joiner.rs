@@ -40,17 +40,15 @@ impl LineJoiner {
         Self { open: Vec::new(), longest }
     }
 
-    /// Takes a piece, and adds the lines that end with it or before it to `lines`.
+    /// Takes a piece, and adds the line to `lines` if it ends with this piece.
     pub(super) fn push(&mut self, piece: LogPiece, lines: &mut Vec<LogLine>) {
         let found =
             self.open.iter().position(|open| open.first.task == piece.task && open.first.source == piece.source);
         let (text, is_partial, now) = (piece.text.clone(), piece.is_partial, Instant::now());
-        let mut line = match found.map(|at| self.open.remove(at)) {
-            Some(open) if open.first.line == piece.line => open,
-            other => {
-                lines.extend(other.map(|open| open.close(false)));
-                OpenLine { first: piece, kept: Vec::new(), length: 0, last_arrival: now }
-            }
+        // The pieces of one line can have different times, so only the missing line break shows that a line goes on.
+        let mut line = match found {
+            Some(at) => self.open.remove(at),
+            None => OpenLine { first: piece, kept: Vec::new(), length: 0, last_arrival: now },
         };
         line.kept.extend_from_slice(&text[..text.len().min(self.longest - line.kept.len())]);
         line.length += text.len();
@@ -90,13 +88,13 @@ impl OpenLine {
 mod tests {
     use super::*;
 
-    /// Joins pieces: task, stream, line, text. A text that ends with `+` goes on.
-    fn join(longest: usize, pieces: &[(&str, LogOrigin, u64, &'static [u8])]) -> Vec<String> {
+    /// Joins pieces: task, stream, millisecond, text. A text that ends with `+` goes on.
+    fn join(longest: usize, pieces: &[(&str, LogOrigin, i64, &'static [u8])]) -> Vec<String> {
         let (mut joiner, mut lines) = (LineJoiner::new(longest), Vec::new());
-        for (task, source, line, text) in pieces.iter().copied() {
+        for (task, source, at, text) in pieces.iter().copied() {
             let (is_partial, text) = (text.ends_with(b"+"), text.strip_suffix(b"+").unwrap_or(text).into());
-            let task = Some(task.to_owned());
-            joiner.push(LogPiece { source, at: None, task, node: None, text, is_partial, line, hash: 0 }, &mut lines);
+            let (task, at) = (Some(task.to_owned()), Some(Time(at)));
+            joiner.push(LogPiece { source, at, stamp: None, task, node: None, text, is_partial, hash: 0 }, &mut lines);
         }
         lines.extend(joiner.release(Instant::now()));
         lines.iter().map(|line| line.text.as_str().to_owned()).collect()
@@ -118,19 +116,28 @@ mod tests {
     }
 
     #[test]
+    fn journald_gives_each_piece_its_own_time() {
+        let out = LogOrigin::Out;
+        assert_eq!(
+            join(100, &[("a", out, 1, b"no such+"), ("a", out, 2, b" table"), ("a", out, 3, b"next")]),
+            ["no such table", "next"]
+        );
+    }
+
+    #[test]
     fn a_line_that_is_not_whole_says_so() {
         let out = LogOrigin::Out;
         let pieces: [(_, _, _, &[u8]); 5] = [
             ("a", out, 1, b"abc\xc3+"),
             ("a", out, 1, b"\xbcdef"),
-            ("a", out, 2, b"ab+"),
+            ("b", out, 2, b"ab+"),
             ("a", out, 3, b"next"),
             ("a", out, 4, b"abcde+"),
         ];
         let expected = [
             "abc… (cut at 4 B; 8 B in all)",
-            "ab… (unfinished line)",
             "next",
+            "ab… (unfinished line)",
             "abcd… (cut at 4 B; unfinished after 5 B)",
         ];
         assert_eq!(join(4, &pieces), expected);

@@ -51,7 +51,8 @@ mod tests {
         let mut filter = RepeatFilter::default();
         let mut new_in = |hashes: &[u64]| -> Vec<u64> {
             let (source, text) = (LogOrigin::Out, bytes::Bytes::new());
-            let piece = LogPiece { source, at: None, task: None, node: None, text, is_partial: true, line: 0, hash: 0 };
+            let piece =
+                LogPiece { source, at: None, stamp: None, task: None, node: None, text, is_partial: true, hash: 0 };
             filter.reopen();
             hashes.iter().copied().filter(|hash| filter.note(&LogPiece { hash: *hash, ..piece.clone() })).collect()
         };

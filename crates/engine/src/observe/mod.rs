@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use pinnace_core::journal::{ChangeTicket, TicketContent, local_log};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
+use pinnace_core::swarm::{GroupKey, Node, Service, Task, TaskState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
@@ -257,8 +257,14 @@ fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -
 impl Cluster {
     /// Reads the whole swarm once, with the task histories of services in trouble.
     pub async fn world(&self) -> Result<World, DockerError> {
+        let mut observations = snapshot(self, true, |_| false).await?;
+        // The tasks come last. If they show that the connected manager's clock is off, all else was dated wrongly.
+        let is_misdated = |node: &Node| node.clock_offset != self.docker.clock_offset();
+        if observations.iter().any(|seen| matches!(seen, Observation::Nodes(nodes) if nodes.iter().any(is_misdated))) {
+            observations = Box::pin(snapshot(self, true, |_| false)).await?;
+        }
         let mut world = World::default();
-        for seen in snapshot(self, true, |_| false).await? {
+        for seen in observations {
             world.apply(seen, self.docker.clock().now());
         }
         Ok(world)

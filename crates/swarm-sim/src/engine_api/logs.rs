@@ -47,10 +47,10 @@ pub(super) fn frame(stream: u8, text: &str) -> Bytes {
     Bytes::from(bytes)
 }
 
-fn written(wish: LogsQuery, task: &Task, line: &LogLine) -> Bytes {
+fn written(world: &World, wish: LogsQuery, task: &Task, line: &LogLine) -> Bytes {
     let mut text = String::new();
     if wish.timestamps {
-        text.push_str(&rfc3339(line.at));
+        text.push_str(&rfc3339(world.clock_of(task, line.at)));
         text.push(' ');
     }
     if wish.details {
@@ -101,11 +101,13 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
         if seen.is_some() && !wish.follow {
             continue;
         }
-        let (from, most) = seen.map_or((wish.since, wish.tail), |seen| (seen + 1, usize::MAX));
+        // The node compares `since` with its own stamps.
+        let since = (wish.since + world.now()).saturating_sub(world.clock_of(task, world.now()));
+        let (from, most) = seen.map_or((since, wish.tail), |seen| (seen + 1, usize::MAX));
         let lines = world.lines(task, from, most);
         for line in &lines {
             if wish.streams[usize::from(line.stream == 2)] {
-                frames.push(written(wish, task, line));
+                frames.push(written(world, wish, task, line));
             }
         }
         if let Some(last) = lines.last() {

@@ -89,7 +89,10 @@ pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: Http
     if asked.path == "/sim/fault" {
         return Ok(control(&sim, &asked));
     }
-    let (engine, now) = sim.with(|world| (world.engine.clone(), world.now()));
+    let (engine, now) = sim.with(|world| {
+        let own = node.and_then(|name| world.find_node(name).ok());
+        (world.engine.clone(), own.map_or(world.now(), |node| node.clock_at(world.now())))
+    });
     let mut minor = engine.minor;
     if let Some(version) = asked.parts.first().and_then(|part| part.strip_prefix("v1.")).map(str::to_owned) {
         let given = version.parse::<u32>().unwrap_or(0);

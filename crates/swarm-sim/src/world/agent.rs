@@ -138,7 +138,9 @@ impl World {
     fn start(&mut self, id: &Id) {
         let now = self.now;
         let spec = self.tasks.get(id).map(|task| task.spec.clone());
-        let output = spec.and_then(|spec| self.run_command(spec.container("Command")?, spec.container_list("Env")));
+        let clock = self.tasks.get(id).map_or(now, |task| self.clock_of(task, now));
+        let output =
+            spec.and_then(|spec| self.run_command(spec.container("Command")?, spec.container_list("Env"), clock));
         if let Some(task) = self.tasks.get_mut(id) {
             task.output = output;
             task.started = Some(now);

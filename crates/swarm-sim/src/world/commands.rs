@@ -15,8 +15,8 @@ const JOINS: Nanos = 3 * SECOND;
 
 #[derive(Clone, Debug)]
 pub(super) enum Exec {
-    /// The body of its creation.
-    Made(Value),
+    /// The body of its creation, and what its node's clock showed then.
+    Made(Value, Nanos),
     Ended(i64),
 }
 
@@ -28,15 +28,17 @@ impl World {
         if !self.tasks.values().any(|task| is_it(task) && task.node.as_ref() == here.map(|node| &node.id)) {
             return Err(ApiError::new(404, format!("No such container: {container}")));
         }
+        let clock = here.map_or(self.now, |node| node.clock_at(self.now));
         let id = self.dice.container();
-        self.execs.insert(id.clone(), Exec::Made(order));
+        self.execs.insert(id.clone(), Exec::Made(order, clock));
         Ok(id)
     }
 
     /// Runs an exec, once; returns its output.
     pub fn start_exec(&mut self, id: &str) -> Option<String> {
-        let Exec::Made(order) = self.execs.get(id)?.clone() else { return None };
-        let (output, code) = self.run_command(&order["Cmd"], list(&order["Env"])).unwrap_or((String::new(), 127));
+        let Exec::Made(order, clock) = self.execs.get(id)?.clone() else { return None };
+        let (output, code) =
+            self.run_command(&order["Cmd"], list(&order["Env"]), clock).unwrap_or((String::new(), 127));
         self.execs.insert(id.to_owned(), Exec::Ended(code));
         Some(output)
     }
@@ -46,9 +48,9 @@ impl World {
     }
 
     /// Returns the output and the exit code of a command; `None` for one that the image's behaviour stands for.
-    pub(super) fn run_command(&mut self, command: &Value, variables: &[Value]) -> Option<(String, i64)> {
+    pub(super) fn run_command(&mut self, command: &Value, variables: &[Value], clock: Nanos) -> Option<(String, i64)> {
         if let Some(order) = order_in(command) {
-            return Some((self.run_helper(&order), 0));
+            return Some((self.run_helper(&order, clock), 0));
         }
         let Some(address) = variables.iter().find_map(|entry| entry.as_str()?.strip_prefix("PINNACE_MEMBER=")) else {
             return Some((self.run_probe(command)?, 0));

@@ -21,6 +21,7 @@ mod logs;
 pub mod model;
 mod mounts;
 mod networks;
+mod node_clocks;
 mod nodes;
 mod patroni;
 mod probes;

@@ -292,6 +292,8 @@ pub struct Node {
     pub link: bool,
     /// True while its engine hangs: it accepts requests and never answers.
     pub is_frozen: bool,
+    /// Each change of its clock: the time, and by how many seconds it is ahead of the leader's from then on.
+    pub clock_changes: Vec<(Nanos, i64)>,
     /// Counts the changes of its link.
     pub flips: u32,
     /// Pulled images: manifest digests by requested reference.

@@ -50,6 +50,7 @@ impl World {
             message: String::new(),
             link: true,
             is_frozen: false,
+            clock_changes: Vec::new(),
             flips: 0,
             volumes: BTreeMap::new(),
             defect: None,
@@ -187,6 +188,10 @@ impl World {
             self.services.values().filter(|service| service.allocated).map(|service| Id::clone(&service.id)).collect();
         for service in moved {
             self.write_service(&service, |_| ());
+        }
+        // Each node reconnects, and reports its tasks again with their old stamps (seen on 28.5).
+        for task in self.tasks.values_mut().filter(|task| task.is_stamped_by_node()) {
+            task.updated = self.now;
         }
         self.forget_delays();
         self.rerun_failed_jobs();

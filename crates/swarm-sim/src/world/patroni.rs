@@ -284,10 +284,10 @@ impl World {
         self.member_at(member["urls"][0].as_str()?.split_once("://")?.1)
     }
 
-    /// Does what pinnace's helper does with an order, and returns its output.
-    pub(super) fn run_helper(&mut self, order: &Value) -> String {
+    /// Does what pinnace's helper does with an order, and returns its output. `clock` is the time on the helper's node.
+    pub(super) fn run_helper(&mut self, order: &Value, clock: Nanos) -> String {
         let answer = if order["leader"].is_object() {
-            let (status, text) = self.switch_over(order).unwrap_or((0, "a member does not answer"));
+            let (status, text) = self.switch_over(order, clock).unwrap_or((0, "a member does not answer"));
             json!({ "status": status, "text": text })
         } else {
             let reply = |member: &Value| {
@@ -305,7 +305,7 @@ impl World {
         format!("pinnace {answer}")
     }
 
-    fn switch_over(&mut self, order: &Value) -> Option<(u16, &'static str)> {
+    fn switch_over(&mut self, order: &Value, clock: Nanos) -> Option<(u16, &'static str)> {
         let (leader, candidate) =
             (self.ordered_member(&order["leader"])?, self.ordered_member(&order["candidate"])?.clone());
         let of = scope(leader)?.into_owned();
@@ -321,7 +321,7 @@ impl World {
                 (0, "the leader is not the primary")
             }
             () if variable(&candidate, "SIM_DELAYED").is_some() => (0, "the candidate has not caught up"),
-            () if order["until"].as_u64()? < self.now / SECOND => (0, "the order has expired by this node's clock"),
+            () if order["until"].as_u64()? < clock / SECOND => (0, "the order has expired by this node's clock"),
             () if cluster.leader.as_ref() != Some(&leader.spec.name) => (0, "the leader is not the primary"),
             () if !self.streams(&candidate, cluster) || matches!(server, Server::Restarted(_)) => {
                 (0, "the candidate does not stream")

@@ -149,7 +149,7 @@ impl World {
         let _ = write!(
             out,
             ",\"Status\":{{\"Timestamp\":\"{}\",\"State\":\"{}\",\"Message\":\"{}\"",
-            rfc3339(task.since),
+            rfc3339(self.status_stamp(task)),
             task.state.word(),
             task.message
         );

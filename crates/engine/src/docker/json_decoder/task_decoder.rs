@@ -9,15 +9,15 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::super::clock_offset::entered;
 use super::placement_inputs;
+use crate::docker::node_clocks::UndatedTask;
 use crate::docker::spec_fields;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{
     EditableFields, PublishedPort, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash,
 };
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::{ClockOffset, SwarmTime};
+use pinnace_core::time::SwarmTime;
 
 /// Deserializes an optional member: null and a value of another type give `None`.
 fn maybe<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
@@ -127,7 +127,6 @@ fn host_ports(status: LenientMember<'_>) -> Option<Arc<[PublishedPort]>> {
 pub(in crate::docker) struct TaskDecoder<'a> {
     /// True if the untouched part of the templates is hashed too.
     with_rest: bool,
-    offset: ClockOffset,
     /// The templates by their text.
     templates: HashMap<&'a str, TaskTemplate>,
     /// The messages and errors by their JSON.
@@ -168,12 +167,12 @@ impl TaskTemplate {
 
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
-    pub(in crate::docker) fn new(with_rest: bool, offset: ClockOffset) -> Self {
-        Self { with_rest, offset, ..Self::default() }
+    pub(in crate::docker) fn new(with_rest: bool) -> Self {
+        Self { with_rest, ..Self::default() }
     }
 
     /// Reads a task; `None` if it is unreadable.
-    pub(in crate::docker) fn read(&mut self, raw: &'a RawValue) -> Option<Task> {
+    pub(in crate::docker) fn read(&mut self, raw: &'a RawValue) -> Option<UndatedTask> {
         let body: TaskJson<'a> = serde_json::from_str(raw.get()).ok()?;
         let text = body.spec.0.map_or("null", RawValue::get);
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
@@ -181,9 +180,8 @@ impl<'a> TaskDecoder<'a> {
         let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
         let state = TaskState::from(clean(&status.state.text()));
         let container: Option<ContainerStatusJson<'a>> = status.container_status.read();
-        let created = body.created_at.time();
         let node = self.nodes.entry(body.node.text()).or_insert_with_key(|id| NodeId::from(&**id));
-        Some(Task {
+        let task = Task {
             id: body.id?,
             service: self.services.entry(body.service).or_insert_with_key(|id| id.as_str().into()).clone(),
             slot: body.slot.read().filter(|slot| *slot > 0),
@@ -203,11 +201,12 @@ impl<'a> TaskDecoder<'a> {
             exit_code: container
                 .filter(|it| state.is_over() && !it.id.text().is_empty())
                 .and_then(|it| it.exit_code.read()),
-            since: entered(&state, status.timestamp.time(), created, body.updated_at.time())
-                .map(|at| self.offset.to_local(at)),
             state,
-            created: created.map(|at| self.offset.to_local(at)),
-        })
+            created: None,
+            since: None,
+        };
+        let (created, updated) = (body.created_at.time(), body.updated_at.time());
+        Some(UndatedTask { task, created, updated, stamped: status.timestamp.time() })
     }
 
     /// Returns the JSON of the template of a task that it has read.
@@ -236,11 +235,10 @@ mod tests {
             RawValue::from_string(format!(r#"{{"ID":"{id}","ServiceID":"s","Spec":{spec}}}"#)).unwrap()
         };
         let tasks = [task("1", "web:1"), task("2", "web:2"), task("3", "web:1"), task("4", "web:1")];
-        let mut decoder = TaskDecoder::new(true, ClockOffset::default());
-        let read: Vec<Task> = tasks.iter().filter_map(|task| decoder.read(task)).collect();
+        let mut decoder = TaskDecoder::new(true);
+        let read: Vec<Task> = tasks.iter().filter_map(|task| Some(decoder.read(task)?.task)).collect();
         assert_eq!(decoder.templates.len(), 2);
-        let alone: Vec<Task> =
-            tasks.iter().filter_map(|task| TaskDecoder::new(true, ClockOffset::default()).read(task)).collect();
+        let alone: Vec<Task> = tasks.iter().filter_map(|task| Some(TaskDecoder::new(true).read(task)?.task)).collect();
         assert_eq!(read, alone);
         assert_eq!(
             read.iter().map(|task| task.image.as_str()).collect::<Vec<_>>(),

@@ -20,7 +20,7 @@ use crate::docker::error::DockerError;
 const SCRIPT: &str = include_str!("sampler.sh");
 /// The name goes on with the Unix time after which none of its tasks runs.
 const NAME: &str = "pinnace-usage-";
-/// A task that starts late, as on a node that comes back, ends this long after the sampler was made. It allows for clocks that differ.
+/// A task that starts late, as on a node that comes back, ends this long after the sampler was made.
 const LONGEST_LIFE: Duration = Duration::from_secs(590);
 /// It runs on nodes that are short of all of these. Limits reserve nothing, so it can start there.
 const CPU_LIMIT: u64 = 500_000_000;
@@ -62,9 +62,11 @@ impl Docker {
 
         let end = unix_time(now.after(LONGEST_LIFE));
         let name = format!("{NAME}{end}-{}", self.process().new_change());
+        // Each task compares the deadline with its own node's clock.
+        let deadline = end + self.node_clocks().extremes().map_or(0, |(_, most)| most / 1000);
         let template = json!({
             "ContainerSpec": {
-                "Image": image, "Command": ["sh", "-c", SCRIPT, "sampler", life.as_secs().to_string(), end.to_string()],
+                "Image": image, "Command": ["sh", "-c", SCRIPT, "sampler", life.as_secs().to_string(), deadline.to_string()],
                 "User": "65534:65534", "ReadOnly": true, "CapabilityDrop": ["ALL"], "Healthcheck": { "Test": ["NONE"] },
                 "Mounts": [{ "Type": "bind", "Source": SAMPLER_MOUNT, "Target": "/cgroup", "ReadOnly": true }],
             },

@@ -1,0 +1,315 @@
+//! How far each node's clock is from the leader's.
+//!
+//! A node stamps the states of its tasks and their log lines with its own clock, and Docker corrects neither. The API does not expose a
+//! node's time, so the difference is estimated from tasks: the leader stamps `CreatedAt` and `UpdatedAt`, and the node's stamp was made
+//! between the two. Usually it was made a moment before `UpdatedAt`. But a node that reconnects, for example after an election, reports
+//! all its tasks again with their old stamps (seen on 28.5). For those tasks, only the whole interval is known.
+//!
+//! A task can be months old, and somebody may have corrected the clock since. The newest log lines show that; see
+//! [`NodeClocks::check_against_log`].
+
+use std::collections::HashMap;
+
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::{Node, Task, TaskState};
+use pinnace_core::time::{ClockOffset, SwarmTime};
+use pinnace_core::timeline::limits::{LARGE_CLOCK_DIFFERENCE, SLACK};
+
+use super::clock_offset::LEAST;
+
+/// A report takes a moment to reach the leader, so smaller differences are not corrected. In milliseconds, like all numbers here.
+const TOLERANCE: i64 = SLACK.as_secs().cast_signed() * 1000;
+const LARGE: i64 = LARGE_CLOCK_DIFFERENCE.as_secs().cast_signed() * 1000;
+
+/// A task whose times have not been converted to this machine's clock yet.
+pub(super) struct UndatedTask {
+    pub task: Task,
+    pub created: Option<SwarmTime>,
+    pub updated: Option<SwarmTime>,
+    /// `Status.Timestamp`.
+    pub stamped: Option<SwarmTime>,
+}
+
+impl UndatedTask {
+    /// Sets the task's times. `leader` is how far the leader's clock is ahead of this machine's.
+    pub(super) fn dated(self, leader: ClockOffset, clocks: &NodeClocks) -> Task {
+        let since = self.entered(clocks).map(|at| leader.to_local(at));
+        Task { created: self.created.map(|at| leader.to_local(at)), since, ..self.task }
+    }
+
+    /// Returns when the task entered its state, by the leader's clock.
+    fn entered(&self, clocks: &NodeClocks) -> Option<SwarmTime> {
+        let (Some(stamped), Some(created), Some(updated)) = (self.stamped, self.created, self.updated) else {
+            return self.stamped;
+        };
+        // A stamp that agrees with the leader's was made while the clocks agreed.
+        let node = self.reporting_node().filter(|_| (stamped.millis() - updated.millis()).abs() > TOLERANCE);
+        let lead = node.and_then(|node| clocks.nodes.get(node)).map_or(0, |clock| clock.lead);
+        let at = SwarmTime::from_millis(stamped.millis() - lead);
+        Some(match at {
+            _ if created > updated || (created..=updated).contains(&at) => at,
+            _ if at > updated || self.task.state == TaskState::Running => updated,
+            // The end of the task is not known, and a life that is too long would prove a run that never happened.
+            _ => created,
+        })
+    }
+
+    /// Returns the node that stamped the task's state; `None` if the leader did.
+    fn reporting_node(&self) -> Option<&NodeId> {
+        let task = &self.task;
+        let is_from_node = match task.state {
+            TaskState::Shutdown => task.container.is_some(),
+            TaskState::Rejected => !task.was_evicted(),
+            TaskState::Accepted | TaskState::Preparing | TaskState::Ready | TaskState::Starting => true,
+            TaskState::Running | TaskState::Complete | TaskState::Failed => true,
+            _ => false,
+        };
+        task.node.as_ref().filter(|_| is_from_node)
+    }
+
+    /// Returns whether the leader has had no reason to write the task since the node's report, apart from a reconnect.
+    fn is_unchanged_since_report(&self) -> bool {
+        let Task { state, desired, .. } = &self.task;
+        match state {
+            TaskState::Running => matches!(desired, TaskState::Running | TaskState::Complete),
+            TaskState::Complete | TaskState::Failed => *desired != TaskState::Remove,
+            _ => false,
+        }
+    }
+}
+
+/// What one task shows about its node's clock: the lead was between `least` and `most`.
+struct Sample<'a> {
+    node: &'a NodeId,
+    /// The earliest time at which the node can have made the stamp.
+    at: SwarmTime,
+    least: i64,
+    most: i64,
+}
+
+impl Sample<'_> {
+    fn is_exact(&self) -> bool {
+        self.least == self.most
+    }
+
+    fn allows(&self, lead: i64) -> bool {
+        (self.least - TOLERANCE..=self.most + TOLERANCE).contains(&lead)
+    }
+}
+
+#[derive(Debug, Default)]
+struct NodeClock {
+    /// How far the node's clock was ahead of the leader's, by its newest tasks.
+    lead: i64,
+    /// The time of the sample that `lead` rests on. Older samples are ignored.
+    sampled: Option<SwarmTime>,
+    /// Set if the node's logs show that its clock has been corrected since.
+    is_corrected: bool,
+    /// The latest stamp that has been seen in the node's logs.
+    newest_line: Option<SwarmTime>,
+    /// When the leader last wrote the node, which it does at each reconnect.
+    written: Option<SwarmTime>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct NodeClocks {
+    nodes: HashMap<NodeId, NodeClock>,
+    leader: Option<NodeId>,
+    /// The node of the engine that pinnace is connected to.
+    connected: Option<NodeId>,
+}
+
+impl NodeClocks {
+    pub(super) fn note_nodes(&mut self, nodes: &[Node]) {
+        self.nodes.retain(|id, _| nodes.iter().any(|node| node.id == *id));
+        for node in nodes {
+            let written = node.written.map(|at| node.clock_offset.to_swarm(at));
+            self.nodes.entry(node.id.clone()).or_default().written = written;
+        }
+        self.leader = nodes.iter().find(|node| node.leader).map(|node| node.id.clone());
+    }
+
+    pub(super) fn note_connected_node(&mut self, node: &NodeId) {
+        self.connected = Some(node.clone());
+    }
+
+    /// Returns how far a node's clock is ahead of the leader's now, as far as that is known.
+    pub(super) fn lead(&self, node: &NodeId) -> i64 {
+        self.nodes.get(node).filter(|clock| !clock.is_corrected).map_or(0, |clock| clock.lead)
+    }
+
+    /// Returns the lead of the connected manager, whose clock stands in for the leader's until an event arrives.
+    pub(super) fn lead_of_connected_node(&self) -> i64 {
+        let follower =
+            self.connected.as_ref().filter(|node| self.leader.as_ref().is_some_and(|leader| leader != *node));
+        follower.map_or(0, |node| self.lead(node))
+    }
+
+    /// Returns the smallest and the largest lead; `None` if no task has shown a difference.
+    pub(super) fn extremes(&self) -> Option<(i64, i64)> {
+        let leads = self.nodes.values().map(|clock| clock.lead);
+        Some(leads.fold((0, 0), |(least, most), lead| (lead.min(least), lead.max(most)))).filter(|both| *both != (0, 0))
+    }
+
+    /// Lists the samples that are newer than the estimate of their node.
+    fn new_samples<'a>(&self, tasks: &'a [UndatedTask], trusts_nodes: bool) -> Vec<Sample<'a>> {
+        let sample = |task: &'a UndatedTask| {
+            let (node, stamped, created, updated) =
+                (task.reporting_node()?, task.stamped?, task.created?, task.updated?);
+            let clock = self.nodes.get(node);
+            // A node is also written when a new task attaches it to a network.
+            let written = clock.and_then(|clock| clock.written).map(SwarmTime::millis);
+            let has_reconnected = written.is_some_and(|written| written > created.millis() + TOLERANCE);
+            let is_exact = trusts_nodes && !has_reconnected && task.is_unchanged_since_report();
+            let at = if is_exact { updated } else { created.min(updated) };
+            let sample =
+                Sample { node, at, least: stamped.millis() - updated.millis(), most: stamped.millis() - at.millis() };
+            (Some(at) > clock.and_then(|clock| clock.sampled)).then_some(sample)
+        };
+        tasks.iter().filter_map(sample).collect()
+    }
+
+    /// Returns whether a node seems to have fallen behind. A reconnect looks the same, so the nodes must be listed again to tell.
+    pub(super) fn needs_fresh_nodes(&self, tasks: &[UndatedTask]) -> bool {
+        let lead = |node| self.nodes.get(node).map_or(0, |clock| clock.lead);
+        let samples = self.new_samples(tasks, true);
+        samples.iter().any(|sample| sample.is_exact() && sample.most + TOLERANCE < lead(sample.node))
+    }
+
+    /// Updates the estimates. Pass `trusts_nodes` unless the nodes had to be listed again and could not be.
+    pub(super) fn learn(&mut self, tasks: &[UndatedTask], trusts_nodes: bool) {
+        let mut samples = self.new_samples(tasks, trusts_nodes);
+        samples.sort_unstable_by_key(|sample| sample.at);
+        for sample in samples {
+            let clock = self.nodes.entry(sample.node.clone()).or_default();
+            // The estimate changes only when it has to, so that a task has the same times whenever it is read.
+            if !sample.allows(clock.lead) {
+                clock.lead = if sample.allows(0) { 0 } else { 0.clamp(sample.least, sample.most) };
+            } else if !sample.is_exact() {
+                continue;
+            }
+            (clock.sampled, clock.is_corrected) = (Some(sample.at), false);
+        }
+    }
+
+    /// Checks the estimate of a node against the newest line of one of its logs, and drops it if the clocks now agree.
+    ///
+    /// `now` is the time by the connected manager's clock, and `connected_lead` the lead that is assumed for that manager.
+    pub(super) fn check_against_log(&mut self, node: &NodeId, stamp: SwarmTime, now: SwarmTime, connected_lead: i64) {
+        let Some(clock) = self.nodes.get_mut(node) else { return };
+        let (ahead, expected) = (stamp.millis() - now.millis(), clock.lead - connected_lead);
+        let is_new = Some(stamp) > clock.newest_line;
+        clock.newest_line = clock.newest_line.max(Some(stamp));
+
+        let margin = LEAST + TOLERANCE;
+        if ahead > margin {
+            clock.is_corrected &= expected <= 0;
+            return;
+        }
+        let would_be_in_future = ahead > expected + margin;
+        // The line could also be an old one from a fast clock. But taking current errors for old ones is the worse mistake.
+        let is_current = expected >= LARGE && ahead >= -margin && is_new;
+        if would_be_in_future || is_current {
+            clock.is_corrected = true;
+            let connected = self.connected.as_ref().filter(|_| connected_lead != 0);
+            if let Some(clock) = connected.and_then(|node| self.nodes.get_mut(node)) {
+                clock.is_corrected = true;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use pinnace_core::sample;
+    use pinnace_core::time::Time;
+
+    use super::*;
+
+    fn second(at: i64) -> SwarmTime {
+        SwarmTime::from_millis(at * 1000)
+    }
+
+    /// The state of a task, and the seconds of its creation, its node's stamp and its last write.
+    type Times = (TaskState, [i64; 3]);
+
+    fn task((state, times): &Times) -> UndatedTask {
+        let [created, stamped, updated] = times.map(|at| Some(second(at)));
+        let task = sample::task("t", &sample::service("web", "r/web:1"), "a", state.clone(), 0);
+        UndatedTask { task, created, updated, stamped }
+    }
+
+    /// Returns what these tasks show about a node that last connected at some second.
+    fn learned(connected: i64, tasks: &[Times]) -> NodeClocks {
+        let mut clocks = NodeClocks::default();
+        clocks.note_nodes(&[Node { written: Some(Time(connected * 1000)), ..sample::node("a") }]);
+        clocks.learn(&tasks.iter().map(task).collect::<Vec<_>>(), true);
+        clocks
+    }
+
+    #[test]
+    fn tasks_show_the_lead_of_their_node() {
+        use TaskState::{Failed, Pending, Rejected, Running};
+        for (case, connected, tasks, lead) in [
+            ("equal clocks", 0, vec![(Running, [100, 130, 130])], 0),
+            ("a slow report", 0, vec![(Running, [100, 130, 133])], 0),
+            ("behind", 0, vec![(Running, [100, 122, 130])], -8),
+            ("ahead", 0, vec![(Failed, [100, 730, 130])], 600),
+            ("reported again after an election", 900, vec![(Running, [100, 130, 900])], 0),
+            ("behind, and reported again", 900, vec![(Running, [100, -470, 900]), (Running, [200, -399, 900])], -599),
+            ("written again for its restart", 0, vec![(Rejected, [100, 100, 105])], 0),
+            ("stamped by the leader", 0, vec![(Running, [100, 730, 130]), (Pending, [200, 200, 200])], 600),
+            ("corrected before the newest task", 0, vec![(Running, [200, 201, 201]), (Running, [100, 730, 130])], 0),
+        ] {
+            assert_eq!(learned(connected, &tasks).lead(&"a-id".into()), lead * 1000, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_node_counts_as_behind_only_after_a_fresh_list_of_nodes() {
+        let reported_again = [task(&(TaskState::Running, [100, 130, 900]))];
+        let mut clocks = learned(0, &[]);
+        assert!(clocks.needs_fresh_nodes(&reported_again));
+        clocks.learn(&reported_again, false);
+        assert_eq!(clocks.extremes(), None);
+        assert!(!learned(900, &[]).needs_fresh_nodes(&reported_again));
+    }
+
+    #[test]
+    fn the_time_of_a_state_stays_within_the_life_of_its_task() {
+        use TaskState::{Failed, Running, Shutdown};
+        let behind = learned(0, &[(Running, [0, -590, 10])]);
+        let unknown = NodeClocks::default();
+        for (clocks, times, entered) in [
+            (&behind, (Failed, [100, -475, 126]), 125),
+            (&behind, (Failed, [100, 125, 125]), 125),
+            (&unknown, (Shutdown, [100, 125, 900]), 125),
+            (&unknown, (Running, [100, -10_000, 105]), 105),
+            (&unknown, (Failed, [100, -10_000, 105]), 100),
+            (&unknown, (Failed, [100, 10_000, 105]), 105),
+        ] {
+            assert_eq!(task(&times).entered(clocks), Some(second(entered)), "{times:?}");
+        }
+    }
+
+    #[test]
+    fn logs_show_that_a_clock_has_been_corrected() {
+        // The stamps of the newest lines, in seconds after the present.
+        for (lead, lines, expected) in [
+            (-600, &[-601][..], -600),
+            (-600, &[-100], 0),
+            (600, &[599], 600),
+            (600, &[-100], 600),
+            (600, &[-1], 0),
+            (600, &[599, -1], 600),
+            (600, &[-1, 599], 600),
+            (10, &[-1], 10),
+        ] {
+            let mut clocks = learned(0, &[(TaskState::Running, [100, 101 + lead, 101])]);
+            for ahead in lines {
+                clocks.check_against_log(&"a-id".into(), second(5000 + ahead), second(5000), 0);
+            }
+            assert_eq!(clocks.lead(&"a-id".into()), expected * 1000, "{lead} s ahead, {lines:?}");
+        }
+    }
+}
