@@ -16,6 +16,7 @@ use pinnace_core::timeline::activity::LogCheck;
 use pinnace_core::world::World;
 
 use crate::cluster::Cluster;
+use crate::docker::DockerError;
 use crate::observe::snapshot;
 
 /// The longest watch. Most end at their first look.
@@ -49,13 +50,22 @@ impl<'a> LogsWatch<'a> {
     /// The pause between two looks.
     pub const PAUSE: Duration = Duration::from_secs(2);
 
-    /// Watches those services for which there is a purpose. If the swarm cannot be read, there are none.
+    /// Watches those services for which there is a purpose.
+    ///
+    /// # Errors
+    /// If the swarm cannot be read, even after the time that an election takes.
     pub async fn begin(
         cluster: &'a Cluster,
         change: WatchedChange,
         purpose: impl Fn(&World, &Service) -> Option<Purpose>,
-    ) -> Self {
-        let world = cluster.world().boxed().await.unwrap_or_default();
+    ) -> Result<Self, DockerError> {
+        let give_up = cluster.docker.clock().boottime() + if change.is_brief { Duration::ZERO } else { READING };
+        let world = loop {
+            match cluster.world().boxed().await {
+                Err(_) if cluster.docker.clock().boottime() < give_up => tokio::time::sleep(Self::PAUSE).await,
+                read => break read?,
+            }
+        };
         let clock = cluster.docker.clock();
         let watch = |service: &Service| {
             let purpose = purpose(&world, service)?;
@@ -63,7 +73,14 @@ impl<'a> LogsWatch<'a> {
         };
         let open = world.services.values().filter_map(watch).collect();
         let until = clock.boottime() + if change.is_brief { Duration::ZERO } else { LONGEST_WATCH };
-        Self { cluster, world, open, until, checks: BTreeMap::new() }
+        Ok(Self { cluster, world, open, until, checks: BTreeMap::new() })
+    }
+
+    /// Returns the results for services whose watch could not begin.
+    pub fn not_begun<S: AsRef<str>>(services: &[S], fault: &DockerError) -> BTreeMap<String, LogCheck> {
+        let warning = format!("its log was not checked for errors: {}", fault.why());
+        let check = LogCheck { warnings: vec![warning], ..LogCheck::default() };
+        services.iter().map(|name| (name.as_ref().to_owned(), check.clone())).collect()
     }
 
     /// Reads what is new, and says what it waits for; `None` once all services are judged.

@@ -8,7 +8,7 @@ use crate::change::Wait;
 use crate::history::{DockerRollback, Outages, Together};
 use crate::plan::Direction;
 use crate::rollout::{assess_image, assess_start};
-use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, ServiceId, UpdateState};
+use crate::swarm::{GroupKey, HealthState, PORTS, RollbackOrigin, Service, ServiceId, ServiceMode, UpdateState};
 use crate::text::command::Command;
 use crate::time::Time;
 use crate::timeline::limits::{RECENT, SLACK};
@@ -158,6 +158,10 @@ impl AwaitedDeploy {
             // Nothing more will happen, or only in the next period.
             Convergence::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
                 Standing::Failed(look.describe(task).why)
+            }
+            // Docker wants no task of such a service, so it has all that it wants.
+            Convergence::Converged if service.mode == ServiceMode::Global && world.candidates(service).is_empty() => {
+                Standing::Waits(Wait::NoNodeTakesTasks)
             }
             Convergence::Converged if timeline.workload != Workload::Server && !state.is_trouble() => {
                 Standing::Completed

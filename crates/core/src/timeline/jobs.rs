@@ -46,6 +46,10 @@ impl Timeline<'_> {
         }
         let states =
             self.slots().filter(|slot| slot[0].task.desired != TaskState::Remove).map(|slot| match slot[0].state {
+                // Docker stopped the run halfway, for example for a drain, and has not replaced it.
+                RunState::Stopped if !self.service.mode.is_job() && self.service.is_up_to_date(slot[0].task) => {
+                    JobState::Failed
+                }
                 RunState::Completed | RunState::Stopped => JobState::Completed,
                 RunState::Running | RunState::Waiting if self.failed_attempts(slot[0].task) > 0 => JobState::Retrying,
                 RunState::Waiting if slot[0].task.state <= TaskState::Pending => JobState::Pending,
@@ -107,5 +111,24 @@ impl Timeline<'_> {
         self.service.is_rollout_paused()
             && self.runs.iter().any(|run| run.is_current && run.state == RunState::Completed)
             && self.last_runs().all(is_done)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::swarm::Service;
+
+    #[test]
+    fn a_run_that_was_stopped_halfway_has_not_completed() {
+        let job = Service { restart: RestartCondition::None, ..sample::service("migrate", "r/web:1") };
+        for (story, state) in [
+            ("exited:5", JobState::Completed),
+            ("stopped:5", JobState::Failed),
+            ("stopped:5 exited:5", JobState::Completed),
+        ] {
+            assert_eq!(sample::timeline(&job, &sample::story(&job, story)).job_state(), state, "{story}");
+        }
     }
 }

@@ -20,7 +20,7 @@ pub const RECENT: Duration = Duration::from_secs(600);
 pub const UNATTENDED: Duration = Duration::from_secs(3600);
 /// For this long, what a deploy has brought is news: a small share of errors, or requests that are refused.
 pub(crate) const NEW_REVISION: Duration = Duration::from_secs(24 * 3600);
-/// A task that ends with exit code 0 after more than a night was not a job.
+/// A task that ends with exit code 0 after more than a night was not a periodic run.
 pub(super) const LONGEST_JOB: Duration = Duration::from_secs(12 * 3600);
 /// Nobody leaves a server down for this long on purpose, so such a restart delay is a schedule.
 pub(super) const SHORTEST_PERIOD: Duration = Duration::from_secs(60);

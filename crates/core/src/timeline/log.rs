@@ -60,7 +60,11 @@ impl RememberedClue {
 
 impl TaskLog {
     pub fn timeline<'a>(&'a self, service: &'a Service, setting: Setting<'a>) -> Timeline<'a> {
-        Timeline::new(service, &self.tasks, Setting { listed_at: self.listed_at, ..setting })
+        Timeline::new(
+            service,
+            &self.tasks,
+            Setting { listed_at: self.listed_at, has_history: self.history_at.is_some(), ..setting },
+        )
     }
 
     /// Returns whether a long history repeats the one that was read a moment ago.

@@ -50,6 +50,8 @@ pub struct Setting<'a> {
     pub node_returns: &'a [NodeReturn],
     /// Set if the journal knows the service as a job.
     pub was_job: bool,
+    /// Set if the ended tasks were listed too, so that a service without tasks really has none.
+    pub has_history: bool,
     /// What the plan of a running change knows it to be.
     pub planned: Option<Workload>,
     pub now: Time,
@@ -60,7 +62,7 @@ pub struct Setting<'a> {
 impl<'a> Setting<'a> {
     /// For tasks that were listed just now.
     pub fn at(now: Time, nodes: &'a BTreeMap<NodeId, Node>) -> Self {
-        Self { nodes, node_returns: &[], was_job: false, planned: None, now, listed_at: now }
+        Self { nodes, node_returns: &[], was_job: false, has_history: false, planned: None, now, listed_at: now }
     }
 
     fn node(&self, task: &Task) -> Option<&'a Node> {
@@ -166,7 +168,7 @@ impl<'a> Timeline<'a> {
     }
 
     fn server_sign(&self, run: &Run<'_>) -> Option<String> {
-        workload::server_sign(self.service, run.task, self.tasks, self.setting.now)
+        workload::server_sign(self.service, run.task, self.tasks, self.setting)
     }
 }
 

@@ -1,5 +1,10 @@
-//! Servers, jobs and periodic services. Docker reports every exit with code 0 as `complete`, so only the spec and the lengths of
-//! the runs tell whether a task was meant to end.
+//! Long-running services, jobs and periodic services.
+//!
+//! Docker reports every exit with code 0 as `complete`, whether a migration has finished or a reboot has stopped a web server. To take a
+//! server for a job hides an outage, so a service is long-running unless something shows that it is a job: its mode, a label, or a task
+//! that ended by itself about as soon as jobs do.
+
+use std::time::Duration;
 
 use super::Setting;
 use super::limits::{DEFAULT_WAIT, LONGEST_JOB, SETTLED, SHORTEST_PERIOD, UNATTENDED, USUAL_START};
@@ -22,11 +27,12 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub(super) fn of(service: &Service, tasks: &[Task], Setting { was_job, planned, now, .. }: Setting<'_>) -> Self {
+    pub(super) fn of(service: &Service, tasks: &[Task], setting: Setting<'_>) -> Self {
+        let Setting { was_job, planned, now, .. } = setting;
         if let Some(workload) = planned.or_else(|| Self::of_spec(service)) {
             return workload;
         }
-        let is_meant = |task: &Task| server_sign(service, task, tasks, now).is_none();
+        let is_meant = |task: &Task| server_sign(service, task, tasks, setting).is_none();
         let completed = tasks.iter().filter(|task| task.state == TaskState::Complete);
         let (present, earlier): (Vec<&Task>, Vec<&Task>) = completed.partition(|task| service.is_revision_of(task));
         let ends_by_itself = if present.is_empty() && earlier.is_empty() {
@@ -36,7 +42,7 @@ impl Workload {
             // The broken release of a server may have exited with 0 too.
             earlier.into_iter().any(|task| is_meant(task) && !has_served_beside(service, task, tasks, now))
         } else {
-            present.into_iter().any(is_meant)
+            present.into_iter().max_by_key(|task| task.since).is_some_and(is_meant)
         };
         match service.restart {
             _ if !ends_by_itself => Self::Server,
@@ -64,7 +70,18 @@ impl Workload {
 /// The label by which swarm-cronjob finds its services.
 pub const SCHEDULER_LABEL: &str = "swarm.cronjob.enable";
 
+/// The last words of names that suggest a job.
+const JOB_NAMES: [&str; 7] = ["migrate", "migration", "migrations", "migrator", "init", "setup", "seed"];
+
 impl Service {
+    /// Returns whether its labels ask Traefik or Caddy to send requests to it.
+    fn is_routed_to(&self) -> bool {
+        self.labels.iter().any(|(key, value)| match key.as_str() {
+            "traefik.enable" => value == "true",
+            key => key == "caddy" || key.starts_with("caddy_") || key.contains(".loadbalancer.server."),
+        })
+    }
+
     /// Returns whether its labels ask a scheduler to start it.
     pub fn has_scheduler(&self) -> bool {
         self.label(SCHEDULER_LABEL) == Some("true")
@@ -82,8 +99,21 @@ fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: T
     })
 }
 
-/// Returns why a task that ended should have kept running; `None` if nothing says so.
-pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: Time) -> Option<String> {
+/// Returns the longest run that still shows a service to be a job. The more else points to a job, the longer it may take.
+fn longest_job(service: &Service, was_job: bool) -> Duration {
+    let has_job_name = service.name.rsplit(['_', '-', '.']).next().is_some_and(|word| JOB_NAMES.contains(&word));
+    match service.restart {
+        // Only a service with a long restart delay gets here, and Docker starts it again anyway.
+        RestartCondition::Any => LONGEST_JOB,
+        RestartCondition::None => UNATTENDED,
+        _ if was_job || has_job_name => UNATTENDED,
+        // Stack files commonly give `on-failure` to every service.
+        _ => DEFAULT_WAIT,
+    }
+}
+
+/// Returns why a task that ended should have kept running; `None` if it looks like the run of a job.
+pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setting: Setting<'_>) -> Option<String> {
     // The engine has no error for a container that it stopped as unhealthy, if that exits with 0 (seen on 28.5).
     let is_restarted = service.restart == RestartCondition::Any;
     let life = if is_restarted { ended.lifetime().saturating_sub(service.restart_delay) } else { ended.lifetime() };
@@ -96,6 +126,9 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: 
     if !service.names.ports.is_empty() {
         return Some("it publishes a port".to_owned());
     }
+    if service.is_routed_to() {
+        return Some("its labels route requests to it".to_owned());
+    }
     // With another program, the image of a server may make a dump or a migration.
     let command = &service.names.command;
     let image = ImageRef::parse(&ended.image).ok().filter(|_| !command.starts_other_program);
@@ -106,7 +139,7 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: 
     if command.starts_app_server && life >= USUAL_START {
         return Some("its command starts a server or a worker".to_owned());
     }
-    if life >= LONGEST_JOB {
+    if life >= longest_job(service, setting.was_job) {
         return Some(format!("it had been up for {}", span(life)));
     }
     // The other signs rest on lives, which would include the restart delay.
@@ -122,14 +155,14 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], now: 
     }
     // What is never restarted may take much longer on one node than on another.
     let limit = if service.restart == RestartCondition::None { UNATTENDED } else { DEFAULT_WAIT };
-    let gone = now.since(ended.since?);
+    let gone = setting.now.since(ended.since?);
     let runs_on = tasks.iter().any(|task| task.is_up() && task.image == ended.image && task.since <= ended.since);
     (runs_on && gone >= limit).then(|| format!("its other tasks have run on for {}", span(gone)))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
+    use std::collections::BTreeMap;
 
     use super::*;
     use crate::sample;
@@ -148,6 +181,17 @@ mod tests {
             (&retried, "running:60", Server, "ok"),
             (&retried, "exited:5", Job, "finished"),
             (&retried, "crashed:5 exited:5", Job, "finished"),
+            (&retried, "exited:119", Job, "finished"),
+            (&retried, "exited:120", Server, "failing"),
+            (&retried, "exited:5 exited:600", Server, "failing"),
+            (&Service { name: "shop_db-migrate".into(), ..retried.clone() }, "exited:600", Job, "finished"),
+            (&Service { name: "shop_migrate".into(), ..retried.clone() }, "exited:3600", Server, "failing"),
+            (&once, "exited:3599", Job, "finished"),
+            (&once, "exited:3600", Server, "failing"),
+            (&labelled("traefik.enable", "true"), "exited:5", Server, "failing"),
+            (&labelled("traefik.enable", "false"), "exited:5", Job, "finished"),
+            (&labelled("pinnace.workload", "job"), "exited:90000", Job, "finished"),
+            (&daily, "exited:7200 waiting:5000", Periodic, "finished"),
             (&once, "old-exited:5 running:60", Job, "ok"),
             (&once, "old-exited:5 crashed:900", Job, "failing"),
             (&once, "old-exited:5 old-stopped:60 running:5", Job, "ok"),
@@ -169,6 +213,8 @@ mod tests {
 
     #[test]
     fn what_tells_a_server_from_a_one_shot() {
+        let nodes = BTreeMap::new();
+        let setting = Setting::at(sample::NOW, &nodes);
         let plain = Service { restart: RestartCondition::OnFailure, ..sample::service("web", "r/web:1") };
         let health_check = HealthCheck::Defined { fails_after: Duration::from_secs(90) };
         let checked = Service { health_check, ..plain.clone() };
@@ -181,8 +227,8 @@ mod tests {
             ..sample::task(&ago.to_string(), &plain, "a", state, ago)
         };
         for (service, lived, before, is_server) in [
-            (&plain, 7200, None, false),
-            (&plain, 86_400, None, true),
+            (&plain, 100, None, false),
+            (&plain, 7200, None, true),
             (&checked, 100, None, true),
             (&checked, 5, None, false),
             (&published, 5, None, true),
@@ -192,23 +238,18 @@ mod tests {
         ] {
             let mut tasks = vec![ended(TaskState::Complete, lived, 10)];
             tasks.extend(before.map(|(state, lived)| ended(state, lived, 20)));
-            assert_eq!(server_sign(service, &tasks[0], &tasks, sample::NOW).is_some(), is_server, "{tasks:#?}");
+            assert_eq!(server_sign(service, &tasks[0], &tasks, setting).is_some(), is_server, "{tasks:#?}");
         }
         let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
-        assert_eq!(server_sign(&plain, &postgres, &[], sample::NOW).as_deref(), Some("it runs PostgreSQL"));
+        assert_eq!(server_sign(&plain, &postgres, &[], setting).as_deref(), Some("it runs PostgreSQL"));
         for (starts_other_program, starts_app_server, lived, is_server) in
-            [(false, false, 5, true), (true, false, 7200, false), (true, true, 7200, true), (true, true, 5, false)]
+            [(false, false, 5, true), (true, false, 60, false), (true, true, 60, true), (true, true, 5, false)]
         {
             let mut service = Service { own_command: true, ..plain.clone() };
             service.names.command =
                 crate::swarm::CommandSigns { starts_other_program, starts_app_server, ..Default::default() };
             let task = Task { image: postgres.image.clone(), ..ended(TaskState::Complete, lived, 10) };
-            assert_eq!(
-                server_sign(&service, &task, &[], sample::NOW).is_some(),
-                is_server,
-                "{:?}",
-                service.names.command
-            );
+            assert_eq!(server_sign(&service, &task, &[], setting).is_some(), is_server, "{:?}", service.names.command);
         }
     }
 }

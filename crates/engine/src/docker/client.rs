@@ -189,9 +189,13 @@ impl Docker {
 
     /// Checks the estimate of a node's clock against the stamp of the newest line in one of its logs.
     pub(super) fn check_node_clock(&self, node: &NodeId, stamp: SwarmTime) {
-        let lead = self.inner.offset.assumed_manager_lead();
-        let now = ClockOffset(self.clock_offset().0 + lead).to_swarm(self.clock().now());
+        let (now, lead) = (self.manager_time(), self.inner.offset.assumed_manager_lead());
         self.update_node_clocks(|clocks| clocks.check_against_log(node, stamp, now, lead));
+    }
+
+    /// Returns the time by the connected manager's clock, or by the leader's once events have shown that.
+    pub(super) fn manager_time(&self) -> SwarmTime {
+        ClockOffset(self.clock_offset().0 + self.inner.offset.assumed_manager_lead()).to_swarm(self.clock().now())
     }
 
     /// Learns the leader's clock from the time at which it wrote an object, whose event has just arrived.

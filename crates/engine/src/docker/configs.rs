@@ -23,6 +23,8 @@ use pinnace_core::swarm::secret_reference::SecretKind;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
 
+/// The most milliseconds that a write may take to show the leader's clock.
+const PROMPT_WRITE: i64 = 1000;
 /// The time limit for a list of configs: it can be long.
 const LIST: Duration = Duration::from_secs(30);
 
@@ -123,7 +125,7 @@ impl Docker {
                 })?;
                 let Some(part) = frame.data_ref() else { continue };
                 splitter.take(part, |entry| {
-                    match serde_json::from_slice(entry).ok().and_then(|raw| config(raw, self.clock_offset())) {
+                    match serde_json::from_slice(entry).ok().and_then(|raw| self.read_config(raw)) {
                         Some(config) => found.extend(read(config)),
                         None => odd += 1,
                     }
@@ -145,7 +147,17 @@ impl Docker {
         let what = "reading a config of the journal";
         let body = self.get_bytes(what, &format!("/configs/{}", encoded(id_or_name))).await?;
         let raw: &RawValue = serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
-        config(raw, self.clock_offset()).ok_or_else(|| DockerError::bad(what, "it is not a config"))
+        self.read_config(raw).ok_or_else(|| DockerError::bad(what, "it is not a config"))
+    }
+
+    /// Decodes a config. If pinnace has just created it, its date shows the leader's clock.
+    fn read_config(&self, raw: &RawValue) -> Option<ConfigObject> {
+        let offset = self.clock_offset();
+        let read = config(raw, offset)?;
+        if let Some(created) = read.created {
+            self.update_node_clocks(|clocks| clocks.learn_from_config(&read.id, offset.to_swarm(created)));
+        }
+        if self.clock_offset() == offset { Some(read) } else { config(raw, self.clock_offset()) }
     }
 
     /// Returns whether a secret or a config exists, by its id. The body of the answer is not read: a config's has its data.
@@ -181,8 +193,13 @@ impl Docker {
         }
         let what = "writing to the journal";
         let body = json!({ "Name": name, "Labels": labels, "Data": STANDARD.encode(data) }).to_string();
+        let sent = self.manager_time();
         let answer = self.write(what, Method::POST, "/configs/create", Bytes::from(body), &[]).await?;
         let made: CreatedConfig = serde_json::from_slice(&answer).map_err(|error| DockerError::bad(what, error))?;
+        // After a slow write, it is not known when the leader dated the config.
+        if self.manager_time().millis() - sent.millis() < PROMPT_WRITE {
+            self.update_node_clocks(|clocks| clocks.note_created_config(&made.id, sent));
+        }
         Ok(made.id)
     }
 

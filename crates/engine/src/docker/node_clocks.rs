@@ -22,6 +22,7 @@ const TOLERANCE: i64 = SLACK.as_secs().cast_signed() * 1000;
 const LARGE: i64 = LARGE_CLOCK_DIFFERENCE.as_secs().cast_signed() * 1000;
 
 /// A task whose times have not been converted to this machine's clock yet.
+#[derive(Debug, PartialEq)]
 pub(super) struct UndatedTask {
     pub task: Task,
     pub created: Option<SwarmTime>,
@@ -117,6 +118,8 @@ pub(super) struct NodeClocks {
     leader: Option<NodeId>,
     /// The node of the engine that pinnace is connected to.
     connected: Option<NodeId>,
+    /// The id of the config that pinnace created last, and the time of that by the connected manager's clock.
+    created_config: Option<(String, SwarmTime)>,
 }
 
 impl NodeClocks {
@@ -140,9 +143,27 @@ impl NodeClocks {
 
     /// Returns the lead of the connected manager, whose clock stands in for the leader's until an event arrives.
     pub(super) fn lead_of_connected_node(&self) -> i64 {
-        let follower =
-            self.connected.as_ref().filter(|node| self.leader.as_ref().is_some_and(|leader| leader != *node));
-        follower.map_or(0, |node| self.lead(node))
+        self.connected_follower().map_or(0, |node| self.lead(node))
+    }
+
+    fn connected_follower(&self) -> Option<&NodeId> {
+        self.connected.as_ref().filter(|node| self.leader.as_ref().is_some_and(|leader| leader != *node))
+    }
+
+    /// Notes that pinnace has just created a config. `now` is the time by the connected manager's clock.
+    pub(super) fn note_created_config(&mut self, id: &str, now: SwarmTime) {
+        self.created_config = Some((id.to_owned(), now));
+    }
+
+    /// Learns the connected manager's lead from the leader's date on that config. This also works for a manager without tasks.
+    pub(super) fn learn_from_config(&mut self, id: &str, created: SwarmTime) {
+        let Some((_, by_manager)) = self.created_config.take_if(|(own, _)| own == id) else { return };
+        let Some(node) = self.connected_follower().cloned() else { return };
+        let lead = by_manager.millis() - created.millis();
+        if (lead - self.lead(&node)).abs() >= LEAST {
+            let clock = self.nodes.entry(node).or_default();
+            (clock.lead, clock.sampled, clock.is_corrected) = (lead, Some(created), false);
+        }
     }
 
     /// Returns the smallest and the largest lead; `None` if no task has shown a difference.

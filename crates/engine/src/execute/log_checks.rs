@@ -1,5 +1,7 @@
 //! What the logs of a change's services show: errors that a deploy has brought, and errors that a repair has not ended.
 
+use std::collections::BTreeMap;
+
 use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand};
 use pinnace_core::diagnosis::cause::erring::Purpose;
 use pinnace_core::plan::{Plan, PlanKind, StepState};
@@ -59,7 +61,16 @@ impl ChangeRun {
         let change =
             WatchedChange { began: self.progress.begun, all_up: self.progress.all_up_since(&record.plan), is_brief };
         let cluster = self.cluster.clone();
-        let mut watch = LogsWatch::begin(&cluster, change, purpose).await;
+        let checks = match LogsWatch::begin(&cluster, change, purpose).await {
+            Ok(watch) => self.follow_watch(watch).await,
+            Err(fault) => LogsWatch::not_begun(&restarted, &fault),
+        };
+        for (service, check) in checks {
+            self.emit(ChangeEventKind::LogChecked { service, check });
+        }
+    }
+
+    async fn follow_watch(&mut self, mut watch: LogsWatch<'_>) -> BTreeMap<String, LogCheck> {
         while let Some(text) = watch.look().await {
             if text != self.progress.awaited_in_logs {
                 self.emit(ChangeEventKind::WatchesLogs { text });
@@ -72,9 +83,7 @@ impl ChangeRun {
         if !self.progress.awaited_in_logs.is_empty() {
             self.emit(ChangeEventKind::WatchesLogs { text: String::new() });
         }
-        for (service, check) in watch.end() {
-            self.emit(ChangeEventKind::LogChecked { service, check });
-        }
+        watch.end()
     }
 
     /// In a refresh, or if the operator has asked for that, fails the steps whose release is blamed for errors, before a deploy ends or does what is

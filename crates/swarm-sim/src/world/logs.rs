@@ -93,10 +93,15 @@ impl World {
                 );
             }
         }
-        // Each variable `SIM_LOGS_EVERY…` has an interval in milliseconds, and a line.
+        // Each variable `SIM_LOGS_EVERY…` has an interval in milliseconds, perhaps a time of the task's life, and a line.
         let variables = task.spec.container_list("Env").iter().filter_map(|entry| entry.as_str()?.split_once('='));
         for (_, value) in variables.filter(|(name, _)| name.starts_with("SIM_LOGS_EVERY")) {
             let Some((every, text)) = value.split_once(' ') else { continue };
+            let (every, during) = every.split_once('@').unwrap_or((every, ".."));
+            let (first, end) = during.split_once("..").unwrap_or_default();
+            let second = |text: &str| Some(began.saturating_add(text.parse::<Nanos>().ok()?.checked_mul(SECOND)?));
+            let from = second(first).map_or(from, |first| first.max(from));
+            let ended = second(end).map_or(ended, |end| ended.min(end - 1));
             let Some(every) = every.parse::<Nanos>().ok().filter(|every| *every > 0) else { continue };
             let every = every * (SECOND / 1000);
             let times = (1..=ended.saturating_sub(began) / every).rev().map(|nth| began + nth * every);

@@ -267,7 +267,7 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
         return Ok(Exit::Done);
     }
     let purpose = |_: &World, service: &Service| names.contains(&service.name).then_some(Purpose::Deploy);
-    let watch = LogsWatch::begin(&session.cluster, WatchedChange::default(), purpose).await;
+    let watch = LogsWatch::begin(&session.cluster, WatchedChange::default(), purpose).await?;
     let checks = watch.run(|wait| session.out.remark(wait)).await;
     let blamed =
         checks.iter().find_map(|(name, check)| Some((name, check.new_error.as_ref().filter(|error| error.is_blamed)?)));

@@ -280,7 +280,10 @@ async fn check_logs(session: &Session, names: &[String], is_brief: bool, is_quie
             progress_text::tell(session, wait);
         }
     };
-    watch.run(tell).await
+    match watch {
+        Ok(watch) => watch.run(tell).await,
+        Err(fault) => LogsWatch::not_begun(names, &fault),
+    }
 }
 
 /// `rows` are those that decided the outcome.

@@ -3,6 +3,7 @@
 mod advice;
 mod answers;
 mod circumstances;
+mod clocks;
 mod console;
 mod counted_logs;
 mod erring;
@@ -13,6 +14,7 @@ mod property;
 mod ranking;
 mod repairs;
 mod running;
+mod thresholds;
 mod usage;
 mod verbs;
 mod ways_out;

@@ -254,3 +254,29 @@ async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
+    for (condition, seconds) in [("on-failure", 300), ("on-failure", 14_400), ("none", 14_400)] {
+        let spec = format!("replicas = 2\nspec.TaskTemplate.RestartPolicy.Condition = '{condition}'");
+        let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("worker", "1", &spec)]);
+        release(&swarm, "s_worker", "2");
+        pass(seconds).await;
+        while swarm.sim.with(|world| world.end_a_task("s_worker")) {}
+        pass(60).await;
+
+        let row = &ask(&swarm, &["status"]).await.exit(1).json()["services"][0];
+        assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace redeploy s_worker"], "{row}");
+        swarm.at("node-1").run(&["redeploy", "s_worker"]).await.exit(0);
+        assert_eq!(ask(&swarm, &["status"]).await.exit(0).json()["services"][0]["running"], 2);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_global_service_that_no_node_satisfies_does_not_pass_wait() {
+    for (constraint, exit) in [("node.labels.edge!=true", 0), ("node.labels.edge==true", 1)] {
+        let swarm =
+            swarm(&[("1", "run")], &[service("proxy", "1", &format!("global = true\nconstraints = ['{constraint}']"))]);
+        swarm.at("node-1").run(&["wait", "s", "--timeout", "20"]).await.exit(exit);
+    }
+}

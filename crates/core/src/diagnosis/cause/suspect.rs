@@ -133,6 +133,8 @@ pub(super) enum Cause<'a> {
     Image,
     Placement,
     RestartsUsedUp(u64),
+    /// Its restart condition keeps Docker from replacing a task that has ended.
+    NotRestarted,
     /// The engine keeps starting a job that has completed.
     RepeatedJob,
 }

@@ -176,6 +176,16 @@ impl Trouble<'_> {
                 Worded::new(SuspectKind::Restarts, name, Surplus::CAUSE, next)
                     .because("That is a fault of Docker's (moby#53632).")
             }
+            Cause::NotRestarted => {
+                let condition = &self.service.restart;
+                let text = format!(
+                    "with the restart condition {condition}, Docker does not replace a task that has ended like this"
+                );
+                let next = step("start it again", Command::Redeploy(name.to_owned(), Vec::new()));
+                Worded::new(SuspectKind::Restarts, name, text, next).certain(true).because(
+                    "Use the condition `any` to keep the service running, or add the label `pinnace.workload=job` if it is a job.",
+                )
+            }
             Cause::RestartsUsedUp(attempts) => {
                 let text =
                     format!("its restarts are used up (max_attempts {attempts}), so Docker starts no more tasks");
@@ -275,7 +285,7 @@ impl Trouble<'_> {
                 advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
             }
             (Event::Fails, None) => step("find its cause", Command::Why(name.to_owned())),
-            (_, None) if self.health.gave_up.is_some() => {
+            (_, None) if self.health.gave_up.is_some() || self.health.is_left_down => {
                 step(format!("start it again once {name} works"), Command::Redeploy(own.clone(), Vec::new()))
             }
             (_, remedy) => mend_root(name, remedy),

@@ -29,6 +29,11 @@ const STATUS: &str = "DownstreamStatus res.statusCode res.status response.status
 const METHOD: &str = "RequestMethod method request_method req.method request.method http.request.method http.method httpRequest.requestMethod";
 const PATH: &str =
     "RequestPath path uri url request_uri req.url request.uri request.path url.path http.url httpRequest.requestUrl";
+const REQUEST_ID: &str = "reqId req.id req_id requestId request_id RequestId request.id http.request.id";
+/// The most bytes of a request id.
+const LONGEST_ID: usize = 128;
+/// The most bytes that are kept of a path.
+const LONGEST_PATH: usize = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
@@ -41,10 +46,7 @@ pub(super) struct Request {
 
 impl Request {
     fn new(method: &str, address: &str, status: u16) -> Self {
-        let host_and_path = address.split_once("://").filter(|_| !address.starts_with('/')).map(|(_, rest)| rest);
-        let path = host_and_path.map_or(address, |rest| rest.find('/').map_or("/", |at| &rest[at..]));
-        let path = path.split(['?', '"']).next().unwrap_or_default();
-        Self { target: format!("{method} {path}"), status, is_of_proxy: false }
+        Self { target: target(method, address), status, is_of_proxy: false }
     }
 
     /// `sent` is what a visitor has sent as the first line of a request.
@@ -75,6 +77,14 @@ impl Request {
         let ends = [segments.next(), segments.last()];
         ends.into_iter().flatten().any(|segment| PROBES.contains(&segment))
     }
+}
+
+/// Returns the method and the path, without the host and the query.
+fn target(method: &str, address: &str) -> String {
+    let host_and_path = address.split_once("://").filter(|_| !address.starts_with('/')).map(|(_, rest)| rest);
+    let path = host_and_path.map_or(address, |rest| rest.find('/').map_or("/", |at| &rest[at..]));
+    let path = path.split(['?', '"']).next().unwrap_or_default();
+    format!("{method} {}", &path[..path.floor_char_boundary(LONGEST_PATH)])
 }
 
 fn status(token: &str) -> Option<u16> {
@@ -201,6 +211,44 @@ pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
     let is_caddy = text("logger").is_some_and(|logger| logger.starts_with("http.log."));
     let is_of_proxy = is_caddy || has("DownstreamStatus upstream_status upstream_host upstream_addr");
     Some(Request { is_of_proxy, ..Request::new(method, path, status) })
+}
+
+/// Returns the method and path in a line that announces a request: `Started GET "/cart"` in Rails, or `GET /cart` in Phoenix.
+pub(super) fn arrival_in_text(line: &str) -> Option<String> {
+    let method = header(line).find(|token| METHODS.contains(&token.text))?;
+    let mut rest = line[method.at..].split(' ').skip(1);
+    let path = rest.next()?.trim_start_matches('"');
+    let is_announcement = line[..method.at].ends_with("Started ") || rest.next().is_none();
+    (is_announcement && path.starts_with('/')).then(|| target(method.text, path))
+}
+
+/// Returns the method and path in a structured line that has no status.
+pub(super) fn arrival_in_fields(fields: &Fields) -> Option<String> {
+    let text = |names| fields.values(names).find_map(Value::as_str);
+    match text(METHOD).zip(text(PATH)) {
+        Some((method, path)) => path.starts_with('/').then(|| target(method, path)),
+        None => arrival_in_text(fields.message()?),
+    }
+}
+
+/// Returns the request id before the message of a line: `request_id=F1`, or the last tag such as `[4f2a…]`.
+pub(super) fn id_in_text(line: &str) -> Option<String> {
+    let is_message = |token: &Token<'_>| METHODS.contains(&token.text) || matches!(token.text, "Completed" | "Sent");
+    let tokens: Vec<&str> = header(line).take_while(|token| !is_message(token)).map(|token| token.text).collect();
+    let is_tag = |token: &&str| {
+        let is_time = token.contains(':');
+        token.starts_with('[') && token.ends_with(']') && token.contains(|c: char| c.is_ascii_digit()) && !is_time
+    };
+    let id =
+        tokens.iter().find_map(|token| token.strip_prefix("request_id=")).or(tokens.iter().copied().rfind(is_tag))?;
+    (id.len() <= LONGEST_ID).then(|| id.to_owned())
+}
+
+/// Returns the request id of a structured line. Each worker process of a task counts its own ids, so the result includes the pid.
+pub(super) fn id_in_fields(fields: &Fields) -> Option<String> {
+    let id = fields.values(REQUEST_ID).find(|id| id.is_string() || id.is_number())?;
+    let id = format!("{} {id}", fields.values("pid").next().unwrap_or(&Value::Null));
+    (id.len() <= LONGEST_ID).then_some(id)
 }
 
 #[cfg(test)]

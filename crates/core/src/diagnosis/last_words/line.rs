@@ -47,6 +47,15 @@ impl Message<'_> {
         self.has_time || self.fields.is_some() || self.request.is_some() || (self.level.is_some() && !self.is_exception)
     }
 
+    /// Returns the method and path, if the line announces a request. `raw` is the whole line.
+    pub(super) fn arrival(&self, raw: &str) -> Option<String> {
+        self.fields.as_ref().map_or_else(|| access::arrival_in_text(raw), access::arrival_in_fields)
+    }
+
+    pub(super) fn request_id(&self, raw: &str) -> Option<String> {
+        self.fields.as_ref().map_or_else(|| access::id_in_text(raw), access::id_in_fields)
+    }
+
     /// Returns whether one of its fields is a stack trace.
     pub(super) fn has_trace(&self) -> bool {
         self.fields.as_ref().is_some_and(Fields::has_trace)

@@ -3,11 +3,13 @@
 mod access;
 mod counter;
 mod excerpt;
+mod exchanges;
 mod fields;
 mod level;
 mod line;
 mod record;
 mod topic;
+mod visitors_mistakes;
 
 use std::collections::BTreeMap;
 

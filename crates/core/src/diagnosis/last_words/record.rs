@@ -2,44 +2,19 @@
 //!
 //! Only what a program states counts as an error: a level, an exception, or a stack trace. Words such as "failed" do not.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use regex::Regex;
-
 use super::access::Request;
+use super::exchanges::Exchanges;
 use super::level::Level;
 use super::line::{Line, LineReader, Message, Piece, Severity};
+use super::visitors_mistakes;
 use crate::time::Time;
 
 /// A program writes the lines of one record at once.
 const AT_ONCE: Duration = Duration::from_millis(250);
 /// The most lines that are kept of a record.
 const LINES: usize = 4;
-
-/// What programs log as an error although their visitor has made the mistake.
-static VISITORS_MISTAKE: LazyLock<Option<Regex>> = LazyLock::new(|| {
-    let mistakes = [
-        // An unknown route, file or host.
-        r"no route (?:found|matches)|no (?:static resource|mapping for|endpoint)|cannot (?:get|post) /|invalid http_host|disallowedhost",
-        r"routingerror|norouteerror|noresourcefound|(?:route|http)\w*notfound|notfoundhttp|\bnotfound(?:exception|error)|recordnotfound|http404",
-        r#"open\(\) "[ -~]*" failed \(2:|directory index of|cannot serve directory|script (?:'[ -~]*' not found|unknown)|file does not exist: /"#,
-        // A request that is malformed or not allowed.
-        r"badrequest|methodnotallowed|methodnotsupported|(?:unauthorized|forbidden|accessdenied)(?:http)?exception|csrf|authenticitytoken",
-        r"(?:unprocessableentity|notacceptable|unsupportedmediatype|toomanyrequests|conflict|gone)(?:http)?exception|http_exceptions\.bad",
-        r"invalid http (?:request|method|version|header)|pars\w+ http request|http parse error|badhttpmessage|tls handshake error",
-        r"client (?:sent|intended|denied)|access forbidden by rule|limiting (?:requests|connections)",
-        // A wrong password.
-        r"password mismatch|\[auth\w*:error\]|badcredentials|(?:failed log-?in|log-?in (?:attempt )?(?:failed|refused))[ -~]*(?:password|credentials)",
-        // A visitor who hangs up.
-        r"clientabort|client (?:has )?(?:closed|disconnect|abort|went away|prematurely)|request aborted",
-        r"processing of request from[ -~]*(?:brokenpipe|connectionreset)error",
-        // What PostgreSQL itself logs about a client. A client has other words before these, or other blanks.
-        r"(?-i:^FATAL:  )(?:password auth|(?:role|database) [ -~]* does not exist|no pg_hba|unsupported frontend|connection to client)",
-        r"(?-i:^ERROR:  )(?:duplicate key|canceling statement due to user|invalid input syntax)",
-    ];
-    Regex::new(&format!("(?i-u){}", mistakes.join("|"))).ok()
-});
 
 pub(super) enum Record {
     /// One that the service has answered.
@@ -90,6 +65,8 @@ struct OpenRecord {
     exception: Exception,
     frames: usize,
     ends_with_frame: bool,
+    /// Set if its stack trace shows that the program was reading the body of a request.
+    was_reading_body: bool,
 }
 
 impl OpenRecord {
@@ -149,15 +126,19 @@ impl OpenRecord {
     }
 
     fn close(self) -> Option<(Time, Record)> {
-        let is_mistake = |lines: &[Line]| {
-            let text = lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
-            VISITORS_MISTAKE.as_ref().is_some_and(|pattern| pattern.is_match(&text))
-        };
         let is_error = self.is_error();
         let is_warning = self.exception > Exception::None && self.level != Some(Level::Debug);
-        if self.lines.is_empty() || !(is_error || is_warning) || is_mistake(&self.lines) {
+        let text = self.lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
+        if self.lines.is_empty()
+            || !(is_error || is_warning)
+            || visitors_mistakes::is_certain(&text, self.was_reading_body)
+        {
             return (!self.text.is_empty()).then_some((self.at, Record::Other(self.text)));
         }
+        // A program that has turned a bad request away logs that below the level of an error.
+        let is_handled = self.level == Some(Level::Low)
+            && visitors_mistakes::may_be_malformed_body(&format!("{} {text}", self.text));
+        let is_error = is_error && !is_handled;
 
         let mut lines = self.lines;
         let main = lines.iter().rposition(|line| line.severity == Severity::Fatal).unwrap_or_default();
@@ -173,6 +154,7 @@ impl OpenRecord {
 pub(super) struct RecordReader {
     lines: LineReader,
     open: Option<OpenRecord>,
+    exchanges: Exchanges,
 }
 
 impl RecordReader {
@@ -187,6 +169,7 @@ impl RecordReader {
                 let open = self.open.get_or_insert_with(|| OpenRecord { at, ..OpenRecord::default() });
                 open.frames += 1;
                 open.ends_with_frame = true;
+                open.was_reading_body |= visitors_mistakes::reads_request_body(raw);
                 return;
             }
             Piece::Message(message) => message,
@@ -200,12 +183,17 @@ impl RecordReader {
             // Its level follows from its status. Only an exception or a cause says more than that.
             let explains = request.has_failed()
                 && (message.names_exception() || message.has_trace() || message.explains_status(&request));
-            take(at, Record::Request(request));
+            if let Some(request) = self.exchanges.answer(message.request_id(raw).as_deref(), request) {
+                take(at, Record::Request(request));
+            }
             if !explains {
                 return;
             }
+        } else if let Some(target) = message.arrival(raw) {
+            self.exchanges.arrive(message.request_id(raw).as_deref(), target);
         }
-        self.open = Some(OpenRecord::new(at, &message));
+        let was_reading_body = message.has_trace() && visitors_mistakes::reads_request_body(raw);
+        self.open = Some(OpenRecord { was_reading_body, ..OpenRecord::new(at, &message) });
     }
 
     pub fn finish(&mut self, mut take: impl FnMut(Time, Record)) {
@@ -293,6 +281,95 @@ mod tests {
             ),
         ] {
             assert_eq!(read(log), expected, "{log}");
+        }
+    }
+
+    /// Returns the requests that a log counts as.
+    fn requests(lines: &[&str]) -> String {
+        let (mut reader, mut found) = (RecordReader::default(), Vec::new());
+        for line in lines {
+            reader.push(Time(0), line, |_, record| {
+                if let Record::Request(request) = record {
+                    found.push(format!("{} {}", request.target, request.status).trim().to_owned());
+                }
+            });
+        }
+        found.join(", ")
+    }
+
+    #[test]
+    fn a_request_counts_once_and_has_its_path() {
+        let line = |id: &str, fields: &str| {
+            let id = if id.is_empty() { String::new() } else { format!(r#""reqId":"{id}","#) };
+            format!(r#"{{"level":30,{id}{fields},"msg":"x"}}"#)
+        };
+        let asked = |path: &str| format!(r#""req":{{"method":"GET","url":"{path}"}}"#);
+        let answered = |status: u16| format!(r#""res":{{"statusCode":{status}}}"#);
+        let start = |id, path| line(id, &asked(path));
+        let end = |id, status| line(id, &answered(status));
+        let whole = |id, path, status| line(id, &format!("{},{}", asked(path), answered(status)));
+        let text = |lines: &[&str]| lines.iter().map(|line| (*line).to_owned()).collect::<Vec<_>>();
+        for (case, lines, expected) in [
+            (
+                "overlapping",
+                vec![start("a", "/a"), start("b", "/b"), end("b", 404), end("a", 200)],
+                "GET /b 404, GET /a 200",
+            ),
+            ("a failure", vec![start("a", "/a"), whole("a", "/a", 500), end("a", 500)], "GET /a 500"),
+            ("a failure whose start was not read", vec![whole("a", "/a", 500), end("a", 500)], "GET /a 500"),
+            ("a refusal", vec![start("a", "/a"), end("a", 400), end("a", 400)], "GET /a 400"),
+            (
+                "an id is used again",
+                vec![start("a", "/a"), end("a", 200), start("a", "/b"), end("a", 200)],
+                "GET /a 200, GET /b 200",
+            ),
+            ("one id for all", vec![whole("a", "/a", 500), whole("a", "/a", 500)], "GET /a 500, GET /a 500"),
+            ("a call of its own", vec![start("a", "/a"), start("a", "/api"), end("a", 200)], "GET /a 200"),
+            (
+                "no ids",
+                vec![start("", "/a"), whole("", "/a", 500), end("", 500), start("", "/b"), end("", 200)],
+                "GET /a 500, GET /b 200",
+            ),
+            ("no ids, overlapping", vec![start("", "/a"), start("", "/b"), end("", 200), end("", 200)], "200, 200"),
+            (
+                "Rails",
+                text(&[
+                    r#"I, [2027-01-02T03:00:00.1 #1]  INFO -- : [a1] Started GET "/cart?id=7" for 10.0.1.4"#,
+                    r#"I, [2027-01-02T03:00:00.2 #1]  INFO -- : [b2] Started POST "/pay" for 10.0.1.4"#,
+                    "I, [2027-01-02T03:00:00.3 #1]  INFO -- : [a1] Completed 200 OK in 3ms",
+                    "I, [2027-01-02T03:00:00.4 #1]  INFO -- : [b2] Completed 500 Internal Server Error in 3ms",
+                ]),
+                "GET /cart 200, POST /pay 500",
+            ),
+            (
+                "Phoenix",
+                text(&["03:00:00.1 request_id=F1 [info] GET /cart", "03:00:00.2 request_id=F1 [info] Sent 200 in 2ms"]),
+                "GET /cart 200",
+            ),
+        ] {
+            assert_eq!(requests(&lines.iter().map(String::as_str).collect::<Vec<_>>()), expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn a_parse_error_is_the_visitors_only_if_it_is_about_a_request_body() {
+        let jackson = "com.fasterxml.jackson.core.JsonParseException: Unexpected end-of-input";
+        let (from_body, from_text) =
+            (" at [Source: (a.CoyoteInputStream); line: 1]", "\tat a.Parser.read(Parser.java:7)");
+        let node = "SyntaxError: Unexpected end of JSON input\n    at JSON.parse (<anonymous>)";
+        for (log, expected) in [
+            (format!("WARN Rejected\n{jackson}\n{from_body}"), "other"),
+            (format!("ERROR Rejected\n{jackson}\n{from_body}"), "other"),
+            (format!("WARN Rejected a request to /orders\n{jackson}\n{from_text}"), "warning"),
+            (format!("ERROR The request to the payment provider failed\n{jackson}\n{from_text}"), "error"),
+            (format!("WARN Job 7 failed\n{jackson}\n{from_text}"), "error"),
+            (format!("{node}\n    at parse (/app/node_modules/body-parser/lib/types/json.js:92:19)"), "other"),
+            (format!("{node}\n    at load (/app/settings.js:3:9)"), "error"),
+            (format!("ERROR x\njava.lang.NullPointerException: y\n{from_body}"), "error"),
+            (format!("WARN x\na.HttpMessageNotReadableException: JSON parse error\n{from_text}"), "other"),
+            ("PayloadTooLargeError: request entity too large\n    at read (a.js:1:2)".to_owned(), "other"),
+        ] {
+            assert_eq!(read(&log).split(' ').next(), Some(expected), "{log}");
         }
     }
 

@@ -13,6 +13,8 @@ use crate::timeline::limits::SETTLED;
 
 /// An error in fewer seconds is no pattern.
 pub(super) const RECURRING: usize = 3;
+/// An error that comes less often marks no service.
+const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 /// The shortest pause after which an error has stopped.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(5);
 /// A pause ends a series of errors if it is this long, and ten times their usual interval.
@@ -21,7 +23,7 @@ const END_OF_SERIES: Duration = Duration::from_secs(60);
 const SMALL_SHARE: usize = 20;
 /// Error lines that are this many times as frequent as requests are not about those.
 const OUTNUMBERED: usize = 10;
-/// The most kinds of lines, and the most failing routes, that are judged one by one.
+/// The most kinds of errors, kinds of warnings, and failing routes that are judged one by one. Each has so many.
 const JUDGED: usize = 12;
 
 /// What is counted as one error.
@@ -148,8 +150,9 @@ impl Activity {
     /// Lists its errors as of a time. Each failing route is one, so that an old failure hides no new one, and so are all of them together.
     pub(crate) fn errors(&self, now: Time) -> Vec<LoggedError> {
         let events = self.by_frequency();
-        let lines = events.iter().filter(|event| matches!(event, Event::Error(_) | Event::Warning(_)));
-        let mut signs: Vec<ErrorSign> = lines.take(JUDGED).copied().map(ErrorSign::Line).collect();
+        let errors = events.iter().filter(|event| matches!(event, Event::Error(_))).take(JUDGED);
+        let warnings = events.iter().filter(|event| matches!(event, Event::Warning(_))).take(JUDGED);
+        let mut signs: Vec<ErrorSign> = errors.chain(warnings).copied().map(ErrorSign::Line).collect();
 
         let failures = self.counts_of(|event| matches!(event, Event::Request(_, Answer::Failed)));
         if let Some(last) = failures.all().last() {
@@ -179,10 +182,12 @@ impl Activity {
         // Only requests to the same routes show that they work again.
         let witnesses = self.counts_of(|event| requests.is_none() || sign.has_route_of(event));
         let is_small = count * SMALL_SHARE < requests.map_or_else(|| self.records(since), |requests| requests.all);
+        let interval = self.covered(Period { from: first, to: last }) / u32::try_from(count.max(2) - 1).ok()?;
         let weight = match sign {
             ErrorSign::Line(Event::Warning(_)) => Weight::Warning,
-            ErrorSign::Line(_) if OUTNUMBERED * self.visits(since).all >= counted.len() => Weight::AmongRequests,
+            ErrorSign::Line(_) if !self.errors_outnumber_requests(since) => Weight::AmongRequests,
             _ if counts.within(Period::since(oldest.max(now.before(SPAN)))).len() < RECURRING => Weight::Seldom,
+            _ if interval > LONGEST_INTERVAL => Weight::Seldom,
             _ if is_small => Weight::Undecided,
             _ => Weight::Firm,
         };
@@ -199,7 +204,7 @@ impl Activity {
             seconds: counted.len(),
             first,
             last,
-            interval: self.covered(Period { from: first, to: last }) / u32::try_from(count.max(2) - 1).ok()?,
+            interval,
             longest_gap: self.gaps(counted).max().unwrap_or_default(),
             quiet: witnesses.all().last().map(|witness| self.covered(Period { from: last, to: witness.at }))?,
             requests,
@@ -212,6 +217,10 @@ impl Activity {
             oldest.since(lead.from) > error.telling_pause() || (self.has_start && Some(lead.from) == self.begin())
         });
         Some(error)
+    }
+
+    fn errors_outnumber_requests(&self, period: Period) -> bool {
+        self.total_of(period, |event| matches!(event, Event::Error(_))) >= OUTNUMBERED * self.visits(period).all
     }
 
     /// Iterates over the pauses between some seconds, as far as they were read.

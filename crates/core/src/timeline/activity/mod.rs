@@ -79,12 +79,13 @@ impl Event {
         matches!(self, Self::Request(route, _) if route.is_probe)
     }
 
-    /// Returns what it counts as once there are too many of its sort.
-    fn without_kind(self) -> Self {
+    /// Returns the event without its route or kind. Each sort has its own room in a bounded table, so that no sort pushes another out.
+    pub(crate) fn sort(self) -> Self {
         match self {
             Self::Request(_, answer) => Self::Request(Route::default(), answer),
             Self::Error(_) => Self::Error(LineKind::default()),
-            Self::Warning(_) | Self::Other(_) => Self::Other(LineKind::default()),
+            Self::Warning(_) => Self::Warning(LineKind::default()),
+            Self::Other(_) => Self::Other(LineKind::default()),
         }
     }
 }
@@ -185,12 +186,12 @@ impl Activity {
         self.counts.retain(|_, counts| !counts.all().is_empty());
         let mut ranks: BTreeMap<Event, usize> = BTreeMap::new();
         for event in self.by_frequency() {
-            let rank = ranks.entry(event.without_kind()).or_default();
+            let rank = ranks.entry(event.sort()).or_default();
             *rank += 1;
             if *rank > KINDS
                 && let Some(counts) = self.counts.remove(&event)
             {
-                let rest = self.counts.entry(event.without_kind()).or_default();
+                let rest = self.counts.entry(event.sort()).or_default();
                 *rest = Counts::sum([&*rest, &counts]);
             }
         }
@@ -240,10 +241,14 @@ impl Activity {
         self.covers.iter().map(|own| own.overlap(period)).sum()
     }
 
-    /// Lists its events, the most frequent first.
+    /// Lists its events, the most frequent first. The last span counts before all else, so that old events hide no new one.
     pub(crate) fn by_frequency(&self) -> Vec<Event> {
+        let latest = Period::ending(self.last_record().unwrap_or_default(), SPAN);
         let mut events: Vec<Event> = self.counts.keys().copied().collect();
-        events.sort_by_cached_key(|event| Reverse(total(self.counts[event].all())));
+        events.sort_by_cached_key(|event| {
+            let counts = &self.counts[event];
+            Reverse((total(counts.within(latest)), total(counts.all())))
+        });
         events
     }
 

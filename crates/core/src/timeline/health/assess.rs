@@ -45,6 +45,7 @@ impl Timeline<'_> {
             crashes: if is_loud || restarted.is_some() { CrashSeries::of(self).map(Box::new) } else { None },
             engine_rolled_back: service.is_rolled_back_by_engine(),
             gave_up: view.given_up().and_then(|task| Some(task.restart_limit.as_ref()?.attempts)),
+            is_left_down: view.is_left_down(),
             is_crashing: view.is_crashing(),
             recovery: match state {
                 HealthState::Ok if self.is_too_early() => Recovery::Begun,
@@ -189,6 +190,18 @@ impl<'t> Assessment<'t> {
             && self.timeline.service.restart != RestartCondition::Any
     }
 
+    /// Returns whether a long-running service lacks a task that Docker will not replace, because of its restart condition.
+    fn is_left_down(&self) -> bool {
+        let Timeline { service, workload, .. } = self.timeline;
+        let is_final = |newest: &Run<'_>| match service.restart {
+            RestartCondition::None if newest.is_displaced() || (newest.has_crashed() && newest.has_lasted) => true,
+            _ => self.stays_down(newest),
+        };
+        *workload == Workload::Server
+            && self.is_short()
+            && self.timeline.slots().any(|slot| self.timeline.is_in_use(slot) && is_final(&slot[0]))
+    }
+
     /// Returns the last task of a slot that has used up its restarts.
     fn given_up(&self) -> Option<&'t Task> {
         let given_up = self.open().filter(|_| self.running < self.desired).filter_map(|incident| {
@@ -206,7 +219,7 @@ impl<'t> Assessment<'t> {
 
     /// Returns the state of a service that is finished or stopped as intended, or may be; `None` for all others.
     fn at_rest(&self, has_failed: bool) -> Option<HealthState> {
-        let Timeline { service, runs, .. } = self.timeline;
+        let Timeline { service, runs, workload, setting, .. } = self.timeline;
         let completed = service.completed.unwrap_or(0);
         let surplus = self.timeline.surplus();
         let is_finished = match service.mode {
@@ -220,8 +233,11 @@ impl<'t> Assessment<'t> {
             ServiceMode::GlobalJob => completed > 0 && !has_failed && !waits::is_stuck(self.timeline, self.stuck),
             // Before the ended tasks were read, or once the engine forgot them, nothing tells whether they succeeded.
             _ if runs.is_empty() => {
-                let is_down =
-                    Workload::of_spec(service) == Some(Workload::Server) || waits::no_node(self.timeline).is_some();
+                let is_server = Workload::of_spec(service) == Some(Workload::Server)
+                    || (setting.has_history
+                        && *workload == Workload::Server
+                        && service.restart != RestartCondition::None);
+                let is_down = is_server || waits::no_node(self.timeline).is_some();
                 return (!is_down).then_some(HealthState::Unknown);
             }
             ServiceMode::ReplicatedJob(_) => false,

@@ -75,6 +75,8 @@ pub struct Health {
     pub engine_rolled_back: bool,
     /// The most restarts that its policy allows, if a missing task has used them up and is not replaced.
     pub gave_up: Option<u64>,
+    /// Set if a task has ended that should keep running, and the restart condition keeps Docker from replacing it.
+    pub(crate) is_left_down: bool,
     /// Set while tasks crash and are started again. Between two of them, the state can be `Failing`.
     pub(crate) is_crashing: bool,
     pub(crate) recovery: Recovery,

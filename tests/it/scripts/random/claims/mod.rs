@@ -4,6 +4,7 @@
 //! `PINNACE_WORLDS=5000` tries more worlds, `PINNACE_SEED=17` prints the log of a single one.
 
 mod answers;
+mod clocks;
 mod screens;
 mod shortages;
 mod truth;

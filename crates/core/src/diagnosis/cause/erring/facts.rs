@@ -10,7 +10,7 @@ use crate::time::span;
 use crate::timeline::Workload;
 use crate::timeline::activity::{LoggedError, Requests, SPAN, StoppedWork, Unread, Weight};
 use crate::timeline::limits::SLACK;
-use crate::world::World;
+use crate::world::{RunningLog, World};
 
 /// Lists those facts. Each continues the word "log".
 pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
@@ -61,11 +61,29 @@ fn describe_requests(world: &World, service: &Service) -> Option<String> {
         format!("in the last {}", span(read))
     };
     (requests.all > 0)
-        .then(|| format!("{} answered{sample} {time}, {}", counted(requests.all, "request"), failed(requests)))
+        .then(|| format!("{} answered{sample} {time}, {}", counted(requests.all, "request"), failed(requests, log)))
 }
 
-pub(super) fn failed(requests: Requests) -> String {
-    if requests.failed == 0 { "none with a 5xx".to_owned() } else { format!("{} with a 5xx", requests.failed) }
+/// Says how many of these requests failed. If the failures do not mark the service, it says why not.
+pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
+    match (requests.failed, why_failures_pass(log)) {
+        (0, _) => "none with a 5xx".to_owned(),
+        (failed, Some(why)) => format!("{failed} with a 5xx ({why})"),
+        (failed, None) => format!("{failed} with a 5xx"),
+    }
+}
+
+/// Returns why the failed requests in a log do not mark its service; `None` if they do, or may.
+pub(super) fn why_failures_pass(log: &RunningLog) -> Option<&'static str> {
+    const TOO_FEW: &str = "too few to count as an error";
+    let Some(error) = log.errors.iter().find(|error| error.is_of_visits()) else { return Some(TOO_FEW) };
+    match error.weight {
+        _ if !error.recurs() => Some(TOO_FEW),
+        _ if !error.goes_on() => Some("these failures have stopped"),
+        Weight::Firm | Weight::Undecided => None,
+        Weight::Background => Some("an old, small and steady share"),
+        Weight::Seldom | Weight::AmongRequests | Weight::Warning => Some(TOO_FEW),
+    }
 }
 
 /// A job has pauses, and a database logs only what is unusual.

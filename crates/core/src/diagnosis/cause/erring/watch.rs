@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::facts::{describe_lesser, describe_stopped, describe_unread, failed, stopped_work};
+use super::facts::{describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_pass};
 use super::{Blame, Erring};
 use crate::diagnosis::running_logs::{first_write, log_query};
 use crate::swarm::{Service, ServiceId};
@@ -195,8 +195,15 @@ impl LogWatch {
             let repair = former.map(|former| look.repair(former, false));
             check.repair = repair.filter(|repair| repair.end == RepairEnd::Helped);
             let requests = look.sum.visits(Period::since(look.now.before(SPAN)));
-            check.requests = (requests.all > 0 && check.repair.is_none() && stopped_work(world, service).is_none())
-                .then(|| format!("its new tasks answered {}, {}", counted(requests.all, "request"), failed(requests)));
+            let answered =
+                format!("its new tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
+            if requests.failed > 0 && why_failures_pass(log).is_none() {
+                let is_older =
+                    log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);
+                check.warnings.push(if is_older { answered + "; the old tasks failed requests too" } else { answered });
+            } else if requests.all > 0 && check.repair.is_none() && stopped_work(world, service).is_none() {
+                check.requests = Some(answered);
+            }
         }
         let lesser = log.errors.first().filter(|error| error.goes_on() && is_new(error)).and_then(describe_lesser);
         check.warnings.extend(lesser.map(|lesser| format!("its new tasks log {lesser}")));

@@ -17,7 +17,8 @@ use crate::timeline::limits::{USUAL_START, time_to_outlive};
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
     let tasks = world.tasks(&service.id);
-    let mut facts = PlacementFacts { gave_up: health.gave_up, ..PlacementFacts::default() };
+    let mut facts =
+        PlacementFacts { gave_up: health.gave_up, is_left_down: health.is_left_down, ..PlacementFacts::default() };
     let last_failure = trouble.failures.first().and_then(|task| task.since);
     let was_evicted =
         health.state.is_trouble() && tasks.iter().any(|task| task.was_evicted() && last_failure < task.since);

@@ -24,7 +24,7 @@ pub(in crate::diagnosis::cause) struct NodeFacts<'a> {
 pub(in crate::diagnosis::cause) fn is_explained(suspects: &[Suspect<'_>], is_about_machine: bool) -> bool {
     suspects.iter().filter(|suspect| suspect.holds()).any(|suspect| match &suspect.cause {
         Cause::Service(used) => !used.event.is_change(),
-        Cause::Disk | Cause::RestartsUsedUp(_) => false,
+        Cause::Disk | Cause::RestartsUsedUp(_) | Cause::NotRestarted => false,
         Cause::Deploy(_) | Cause::FirstDeploy if suspect.link == Some(Link::FailedFromFirstTask) => !is_about_machine,
         _ => true,
     })

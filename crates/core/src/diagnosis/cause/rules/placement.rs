@@ -12,6 +12,7 @@ pub(in crate::diagnosis::cause) struct PlacementFacts<'a> {
     pub lacks_node: bool,
     /// The number of restarts, if they are used up.
     pub gave_up: Option<u64>,
+    pub is_left_down: bool,
 }
 
 impl<'a> PlacementFacts<'a> {
@@ -28,6 +29,9 @@ impl<'a> PlacementFacts<'a> {
         }
         if let Some(attempts) = self.gave_up {
             found.push(Suspect::new(Cause::RestartsUsedUp(attempts), Link::KeepsItDown));
+        }
+        if self.is_left_down {
+            found.push(Suspect::new(Cause::NotRestarted, Link::KeepsItDown));
         }
         found
     }
@@ -49,6 +53,7 @@ mod tests {
             ),
             (PlacementFacts { paused_by: Some(&node), ..none() }, vec![Link::KeepsItDown]),
             (PlacementFacts { gave_up: Some(3), ..none() }, vec![Link::KeepsItDown]),
+            (PlacementFacts { is_left_down: true, ..none() }, vec![Link::KeepsItDown]),
         ] {
             assert_eq!(facts.suspects().iter().filter_map(|suspect| suspect.link).collect::<Vec<_>>(), links);
         }

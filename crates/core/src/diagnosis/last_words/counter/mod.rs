@@ -15,10 +15,10 @@ use crate::timeline::activity::{Activity, Answer, Event, LineKind, Route};
 
 /// The most words that decide the kind of a line.
 const WORDS: usize = 16;
-/// The most errors, and the most failed or refused requests, that are quoted.
+/// The most events of one sort that are quoted: errors, warnings, failed requests and refused requests each have so many.
 const QUOTED: usize = 24;
-/// The most kinds whose newest record is held while a log is read.
-const HELD: usize = 2000;
+/// The most events of one sort whose newest record is held while a log is read.
+const HELD: usize = 1000;
 /// The most bytes of a line in which the mask looks for secrets.
 const SEARCHED_BYTES: usize = 8000;
 
@@ -35,6 +35,8 @@ struct Tally {
     activity: Activity,
     /// The newest record of each event that may be quoted.
     newest: BTreeMap<Event, Record>,
+    /// The number of those events, by their sort.
+    held: BTreeMap<Event, usize>,
     /// The addresses in all records of those events.
     calls: BTreeMap<Event, Calls>,
 }
@@ -79,8 +81,7 @@ impl Tally {
         };
         self.activity.count(event, at);
         let is_plain = matches!(event, Event::Other(_) | Event::Request(_, Answer::Served));
-        let has_room = self.newest.len() < HELD || !matches!(event, Event::Request(_, Answer::Refused));
-        if !is_plain && (self.newest.contains_key(&event) || (has_room && self.newest.len() < 2 * HELD)) {
+        if !is_plain && self.holds(event) {
             match &record {
                 // A proxy writes its server as a URL, and its visitor without one.
                 Record::Request(request) if request.is_of_proxy && request.has_failed() => {
@@ -93,6 +94,16 @@ impl Tally {
             }
             self.newest.insert(event, record);
         }
+    }
+
+    /// Returns whether an event has a place in `newest`, and gives it one if its sort has room.
+    fn holds(&mut self, event: Event) -> bool {
+        if self.newest.contains_key(&event) {
+            return true;
+        }
+        let held = self.held.entry(event.sort()).or_default();
+        *held += 1;
+        *held <= HELD
     }
 
     fn note_calls(&mut self, event: Event, text: &str) {
@@ -133,13 +144,12 @@ impl LogCounter {
     /// Returns the counts with their examples, for a task with these variables (`NAME=value`) and this command.
     pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
         self.finish();
-        let Tally { mut activity, newest, mut calls } = self.tally;
+        let Tally { mut activity, newest, mut calls, .. } = self.tally;
         let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), variables, command);
-        let mut quoted: BTreeMap<Option<Answer>, usize> = BTreeMap::new();
+        let mut quoted: BTreeMap<Event, usize> = BTreeMap::new();
         for event in activity.by_frequency() {
             let Some(record) = newest.get(&event) else { continue };
-            let quoted =
-                quoted.entry(if let Event::Request(_, answer) = event { Some(answer) } else { None }).or_default();
+            let quoted = quoted.entry(event.sort()).or_default();
             *quoted += 1;
             let words = match record {
                 _ if *quoted > QUOTED => continue,

@@ -267,7 +267,9 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     draft.findings.extend(stakes::data_at_stake_later(input.world, service));
     step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));
-    if let Some(nowhere) = planned_update::unplaceable(service, None, &input.world.nodes).filter(|_| starts > 0) {
+    // A global service that no node satisfies starts no task either, but nobody has asked for that.
+    let wants_tasks = service.mode != ServiceMode::Replicated(0);
+    if let Some(nowhere) = planned_update::unplaceable(service, None, &input.world.nodes).filter(|_| wants_tasks) {
         draft.findings.push(Finding { severity: Severity::Warning, ..nowhere.about(&[service], input.world) });
     } else if let ServiceMode::Replicated(count) = service.mode {
         check_replicas(input, draft, service, 0, count);
