@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::image::registry::{Fact, Facts, LookupError};
+use crate::image::registry::{Fact, FactUpdate, Facts, LookupError};
 use crate::reference::Platform;
 use crate::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, RestartCondition, Role, Service, ServiceMode,
@@ -122,11 +122,12 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
     }
 }
 
-/// Returns the facts after the registry was asked for these images, and gave no answer.
+/// Returns the facts after the registry and the engine were asked for these images, and gave no answer.
 pub fn unanswered(images: &[&str]) -> Facts {
     let mut facts = Facts::default();
     for image in images {
         facts.learn(image, Fact::Failed { why: LookupError::RateLimited, at: NOW });
+        facts.take(FactUpdate::Local((*image).to_owned(), Fact::Failed { why: LookupError::RateLimited, at: NOW }));
     }
     facts
 }

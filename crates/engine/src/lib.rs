@@ -12,6 +12,7 @@ pub mod execute;
 mod fact_lookup;
 mod helper_image;
 mod http;
+mod image_config;
 pub mod journal;
 pub mod log_watch;
 pub mod logs;

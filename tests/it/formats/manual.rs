@@ -154,9 +154,16 @@ fn each_link_leads_to_a_file_and_a_heading() {
 
 #[test]
 fn each_command_and_flag_of_the_manual_exists() {
-    // Those of Docker and of the benchmark that the manual names on their own.
-    const FOREIGN: [&str; 6] =
-        ["--resolve-image", "--with-registry-auth", "--secret-add", "--config-rm", "--config-add", "--turns"];
+    // Those of Docker, the benchmark and MySQL that the manual names on their own.
+    const FOREIGN: [&str; 7] = [
+        "--resolve-image",
+        "--with-registry-auth",
+        "--secret-add",
+        "--config-rm",
+        "--config-add",
+        "--turns",
+        "--datadir",
+    ];
     let (commands, mut checked, mut wrong) = (commands(""), 0, Vec::new());
     let known: BTreeSet<&str> = commands.values().flat_map(|help| options(help)).chain(FOREIGN).collect();
     for (page, piece) in code() {

@@ -1,6 +1,7 @@
 //! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
 //! servers on one directory destroy it.
 
+use super::container_paths::is_beside_data;
 use super::{Clustering, ROLE, Service, is_postgres, member_of};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
@@ -33,10 +34,6 @@ pub enum TaskPair {
     OldAndNew,
 }
 
-/// Folders that hold no data of a database server, whatever its image.
-const NO_DATA: [&str; 7] = ["/etc", "/run", "/var/run", "/tmp", "/var/log", "/dev", "/docker-entrypoint-initdb.d"];
-/// The last part of other such folders.
-const BESIDE_DATA: [&str; 7] = ["backup", "backups", "dump", "dumps", "certs", "ssl", "tls"];
 /// The products that often serve as a cache.
 const CACHES: [&str; 3] = ["Redis", "Valkey", "KeyDB"];
 
@@ -92,14 +89,15 @@ impl<'a> Database<'a> {
         (is_server || product.is_some()).then_some(Self { service, product, is_server })
     }
 
-    /// Returns whether it is the product of this name. A command of its own may start another one than its image names.
     pub(crate) fn is(&self, name: &str) -> bool {
+        self.product().is_some_and(|product| product.name == name)
+    }
+
+    /// Returns its product. A command of its own may start another one than its image names.
+    pub(crate) fn product(&self) -> Option<&'static Product> {
         match self.service.names.command.program.as_str() {
-            "etcd" => name == "etcd",
-            _ => self.product.map_or_else(
-                || name == "PostgreSQL" && has_data_variable(self.service),
-                |product| product.name == name,
-            ),
+            "etcd" => Product::named("etcd"),
+            _ => self.product.or_else(|| has_data_variable(self.service).then(Product::postgresql)),
         }
     }
 
@@ -122,12 +120,10 @@ impl<'a> Database<'a> {
         let mounts = &self.service.storage;
         // Beside a known data directory, other mounts hold backups, archives or certificates.
         let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
-        let is_in = |mount: &WritableMount, folder: &str| {
-            mount.target.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
+        let settings = &self.service.names.directory_settings;
         let is_beside = move |mount: &WritableMount| {
-            let last = mount.target.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-            BESIDE_DATA.contains(&last) || NO_DATA.iter().any(|folder| is_in(mount, folder))
+            let mut directories = settings.iter().filter_map(|setting| setting.directory.as_ref());
+            is_beside_data(&mount.target) && !directories.any(|directory| directory.is_in(&mount.target))
         };
         mounts
             .iter()
@@ -138,6 +134,11 @@ impl<'a> Database<'a> {
     pub(crate) fn serves_data(&self) -> bool {
         let is_client = self.service.names.command.starts_other_program && !self.is_labelled();
         self.is_server && !is_client && !self.is_sentinel()
+    }
+
+    /// Returns whether only the target of a mount suggests a database.
+    pub(crate) fn is_known_by_mount_only(&self) -> bool {
+        !self.is_server
     }
 
     /// Returns whether it only borrows the image of a server, as a backup loop does. A script with a folder of data may start one.

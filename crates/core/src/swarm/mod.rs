@@ -6,6 +6,7 @@ mod api_enums;
 mod assigned_ports;
 mod checkup;
 mod comparison;
+pub mod container_paths;
 mod database;
 pub mod databases;
 mod editable_fields;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::swarm::PublishedPort;
+use crate::swarm::container_paths::{DirectorySetting, MountPoint};
 use crate::swarm::host_names::HostNames;
 use crate::swarm::secret_reference::SecretReference;
 
@@ -46,8 +47,10 @@ pub struct SpecNames {
     /// The secrets and configs as the engine identifies them.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
-    /// Set if `PGDATA` names a folder that is in no bind mount and no named volume.
-    pub is_pgdata_unmounted: bool,
+    /// Where the mounts are in the container, and whether they keep their files.
+    pub mount_points: Vec<MountPoint>,
+    /// The variables and options that move a database's data directory.
+    pub directory_settings: Vec<DirectorySetting>,
     /// The names and addresses that it answers to in its networks.
     pub aliases: HostNames,
     /// The hosts that its variables and arguments may name.

@@ -12,10 +12,12 @@ mod placement_inputs;
 mod task_decoder;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::reference::Platform;
+use pinnace_core::swarm::container_paths::{DirectorySetting, MountKind, MountPoint};
 use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::safety_labels::resembled;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
@@ -249,12 +251,6 @@ pub(super) fn content(spec: &mut Value) -> SpecContent {
     SpecContent { template: Arc::new(template), text, outer }
 }
 
-/// Returns whether a folder is surely outside of all writable mounts: a relative path or a template may be anywhere.
-fn is_unmounted(spec: &Value, folder: &str) -> bool {
-    let holds_it = |mount: &Value| std::path::Path::new(folder).starts_with(text(mount, "/Target"));
-    folder.starts_with('/') && !folder.contains("{{") && !writable(spec).any(holds_it)
-}
-
 fn storage(spec: &Value) -> Vec<WritableMount> {
     writable(spec)
         .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
@@ -367,6 +363,8 @@ fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[Publis
 fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
+    let variables = || container("/Env").filter_map(Value::as_str);
+    let command = || container("/Command").chain(container("/Args")).filter_map(Value::as_str);
     // Older specs have their networks beside the task template.
     let networks = match list(spec, "/TaskTemplate/Networks") {
         [] => list(spec, "/Networks"),
@@ -383,11 +381,11 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
     // The only texts with a slash are its virtual addresses: `"10.0.1.7/24"`.
     let addresses = endpoint.split('"').filter_map(|text| Some(text.split_once('/')?.0));
     // A first word alone is the program, which is often called like a service.
-    let arguments = container("/Command").chain(container("/Args")).filter_map(Value::as_str).enumerate();
+    let arguments = command().enumerate();
     let arguments = arguments.filter(|(at, word)| *at > 0 || word.contains([':', '=', ' '])).map(|(_, word)| word);
     SpecNames {
         aliases: aliases.chain(addresses).collect(),
-        hosts: HostNames::in_spec(container("/Env").filter_map(Value::as_str), arguments),
+        hosts: HostNames::in_spec(variables(), arguments),
         assigned_ports: assigned_ports(&ports, endpoint),
         ports,
         mounts: container("/Mounts").map(mount).collect(),
@@ -397,10 +395,8 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
         environment: container("/Env").filter_map(variable).collect(),
         references: secrets.chain(configs).collect(),
         command: command_signs::read(spec),
-        is_pgdata_unmounted: container("/Env")
-            .filter_map(|entry| entry.as_str()?.strip_prefix("PGDATA="))
-            .next_back()
-            .is_some_and(|folder| is_unmounted(spec, folder)),
+        mount_points: container("/Mounts").map(|mount| mount_point(mount, variables().chain(command()))).collect(),
+        directory_settings: DirectorySetting::find_all(variables(), command()),
         safety_labels,
     }
 }
@@ -420,6 +416,21 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     ];
     let (id, name) = (text(entry, &format!("/{key}ID")), text(entry, &format!("/{key}Name")));
     SecretReference { kind, id, name, options: options.concat() }
+}
+
+/// Reads where a mount is. `texts` are the variables and arguments of its spec.
+fn mount_point<'a>(mount: &Value, texts: impl Iterator<Item = &'a str>) -> MountPoint {
+    let kind = match text(mount, "/Type").as_str() {
+        _ if flag(mount, "/ReadOnly") => MountKind::ReadOnly,
+        _ if text(mount, "/VolumeOptions/DriverConfig/Options/type") == "tmpfs" => MountKind::Tmpfs,
+        "tmpfs" => MountKind::Tmpfs,
+        "image" => MountKind::ReadOnly,
+        _ if exact(mount, "/Source").is_empty() => MountKind::Anonymous,
+        _ => MountKind::Persistent,
+    };
+    let target = text(mount, "/Target");
+    let mut words = texts.flat_map(|text| text.split(['=', ' ', ',', ':', '"', '\'']));
+    MountPoint { is_named_in_spec: words.any(|word| Path::new(word).starts_with(&target)), target, kind }
 }
 
 fn mount(mount: &Value) -> String {

@@ -13,6 +13,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::DockerError;
 use super::client::{Docker, filters};
+use crate::image_config::run_settings;
 
 const TASK: &str = "com.docker.swarm.task.id";
 /// The most images of a repository that are looked at, the newest first.
@@ -35,7 +36,8 @@ impl Docker {
             .ok_or_else(|| DockerError::bad("reading an image", "it has no id"))?;
         let created = image["Created"].as_str().and_then(Time::parse);
         let build = Build::new(id, created, |key| image["Config"]["Labels"][key].as_str());
-        Ok(Some(LocalImage { origin: origin(&image), build, contents: contents(&image) }))
+        let config = image.get("Config").map(|config| Box::new(run_settings(config)));
+        Ok(Some(LocalImage { origin: origin(&image), build, contents: contents(&image), config }))
     }
 
     /// Lists the tags under which this engine has built images for a repository, the newest last.

@@ -17,12 +17,13 @@ use super::auth::Challenge;
 use super::connection_policy::server_of;
 use super::error::{RegistryHttpError, content_type, refusal, web_page};
 use super::http::{HttpResponse, StreamedResponse};
-use super::image_config::ParsedImageConfig;
 use super::manifest_parser::Manifest;
 use super::rate_limit_headers::allowance;
-use super::{RegistryClientInner, auth, image_config, manifest_parser};
+use super::{RegistryClientInner, auth, manifest_parser};
 use crate::credentials::RegistryCredential;
 use crate::http::location::join;
+use crate::image_config;
+use crate::image_config::ParsedImageConfig;
 use crate::lock;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to

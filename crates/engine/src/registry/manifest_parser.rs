@@ -10,7 +10,7 @@ use pinnace_core::image::registry::{ImageLayer, IndexEntry, LookupError};
 use pinnace_core::reference::{Digest, Platform};
 use pinnace_core::text::sanitize::clean;
 
-use super::image_config::short;
+use crate::image_config::short;
 
 /// The annotation that marks an attestation's manifest in an index (docs.docker.com, "Image attestation storage").
 const REFERENCE: &str = "vnd.docker.reference.type";

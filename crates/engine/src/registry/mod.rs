@@ -15,7 +15,6 @@ mod engine_fallback_resolver;
 mod error;
 mod host_schemes;
 mod http;
-mod image_config;
 mod image_info;
 mod image_requests;
 mod layers;
@@ -49,7 +48,6 @@ pub use self::connection_policy::{ConnectionPolicy, RegistryLimits, RegistrySett
 pub(crate) use self::engine_fallback_resolver::EngineFallbackResolver;
 pub use self::error::RegistryConnectError;
 pub use self::http::{RegistryMemoryOpener, RegistryTransport};
-use self::image_config::ParsedImageConfig;
 pub use self::layers::LayerLimits;
 use self::manifest_parser::Manifest;
 use self::single_flight::SingleFlight;
@@ -57,6 +55,7 @@ pub use self::tls::RegistryTls;
 pub use self::url_downloader::UrlDownloader;
 use crate::credentials::{CredentialStore, RegistryCredential};
 pub use crate::http::Proxies;
+use crate::image_config::ParsedImageConfig;
 use crate::lock;
 
 /// The longest wait for a list of packages, which can be large.

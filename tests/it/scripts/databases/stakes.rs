@@ -37,42 +37,60 @@ fn cases() -> Vec<Case> {
         wanted,
     };
     let (data, down) = (&volume("/data"), "replicas = 0\n");
+    let [pg, mysql, mongo] = &["/var/lib/postgresql/data", "/var/lib/mysql", "/data/db"].map(volume);
     let (set, sentinel) = (&command("mongod --replSet rs"), &command("redis-server s.conf --sentinel"));
     let ends = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ENDS];
+    let by_image = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ""];
     let stops = |finding| [finding, finding, finding, finding, finding, "", ""];
     let primary = "warning writes-stop";
     vec![
         case("postgres", &[], &[], ends),
         case("postgres", &[&volume("/backups")], &[], ends),
         case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/database']\n"], &[], ends),
+        case("mariadb", &[&volume("/var/lib/mariadb")], &[], ends),
+        case("mariadb", &[mysql, &command("--datadir /data")], &[], ends),
+        case("postgres", &[&volume("/var/lib/postgresql")], &[], by_image),
+        case("queue", &[], &[], by_image),
+        case("queue", &[&volume("/var/lib/qeueu")], &[], by_image),
         case("redis", &[], &[&[&command("redis-server --replicaof it 6379")]], ends),
-        case("postgres", &[FREE, data], &[], [STAYS, STAYS, STAYS, "info data-stays", STAYS, STAYS, STAYS]),
+        case("postgres", &[FREE, pg], &[], [STAYS, STAYS, STAYS, "info data-stays", STAYS, STAYS, STAYS]),
         case("app", &[FREE, data], &[], [STAYS, "info data-stays", STAYS, "info data-stays", STAYS, STAYS, STAYS]),
         case("etcd", &[data], &[&[data], &[data, down]], stops("warning etcd-majority")),
-        case("mongo", &[data, set], &[&[data, set], &[data, set, down]], stops("warning majority-lost")),
+        case("mongo", &[mongo, set], &[&[mongo, set], &[mongo, set, down]], stops("warning majority-lost")),
         case("redis", &[sentinel], &[&[sentinel], &[sentinel, down]], stops("warning majority-lost")),
         case(
             "mariadb",
-            &[data, &label("role", "primary")],
-            &[&[data, &label("role", "replica")]],
+            &[mysql, &label("role", "primary")],
+            &[&[mysql, &label("role", "replica")]],
             [primary, "info writes-stop", primary, primary, primary, "", ""],
         ),
         // The harmless ones.
         case("app", &[FREE], &[], NONE),
+        case("queue", &[&volume("/var/lib/queue/")], &[], NONE),
+        case("queue", &[data, &command("serve --store=/data/queue")], &[], NONE),
+        case("queue", &[FREE, &label("data", "disposable")], &[], NONE),
+        case("mariadb", &[data, &command("--datadir /data")], &[], NONE),
         case("redis", &[FREE], &[], NONE),
         case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data/pg']\n"], &[], NONE),
         case("postgres", &[FREE, &command("pg_dump -h postgres")], &[], NONE),
         case("postgres", &[FREE, &label("data", "disposable")], &[], NONE),
         case("postgres", &[FREE, data, &label("data", "disposable")], &[], NONE),
         case("etcd", &[data], &[&[data], &[data]], NONE),
-        case("mariadb", &[data, &label("role", "replica")], &[&[data, &label("role", "primary")]], NONE),
+        case("mariadb", &[mysql, &label("role", "replica")], &[&[mysql, &label("role", "primary")]], NONE),
     ]
 }
 
 impl Case {
     fn swarm(&self) -> Swarm {
         let (mut text, image) = (nodes_and_registry(4), format!("{HUB}/{}", self.image));
-        let _ = writeln!(text, "[[image]]\nref = '{image}:a'\n[[image]]\nref = '{image}:b'");
+        let declared = match self.image {
+            "postgres" => "/var/lib/postgresql/data",
+            "queue" => "/var/lib/queue",
+            _ => "/var/cache/app",
+        };
+        for tag in ["a", "b"] {
+            let _ = writeln!(text, "[[image]]\nref = '{image}:{tag}'\nvolumes = ['{declared}']");
+        }
         let peers = self.peers.iter().zip(3..).map(|(keys, node)| (format!("x_peer-{node}"), keys, node));
         for (name, keys, node) in peers.chain([("x_it".to_owned(), &self.keys, 2)]) {
             let place = if keys.contains(FREE) { String::new() } else { format!("on_node = 'node-{node}'\n") };
@@ -123,7 +141,7 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
 #[tokio::test(start_paused = true)]
 async fn the_hints_end_their_warnings() {
     let free = |keys: String| Case { image: "postgres", keys: keys + FREE, peers: Vec::new(), wanted: NONE }.swarm();
-    let swarm = free(volume("/data"));
+    let swarm = free(volume("/var/lib/postgresql/data"));
     let operator = swarm.at("node-1");
     operator.run(&["scale", "x_it=0"]).await.exit(0);
     let said = operator.run(&["scale", "x_it=start"]).await.exit(3);

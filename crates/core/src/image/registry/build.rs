@@ -33,6 +33,8 @@ pub struct LocalImage {
     pub build: Build,
     /// Digests of its layers and configuration, which stay if a rebuild changes only the id.
     pub contents: Vec<Digest>,
+    /// How its containers are run; `None` if the engine does not say.
+    pub config: Option<Box<super::ImageConfig>>,
 }
 
 /// The image of a task's container; empty if the connected engine does not have that container.

@@ -95,6 +95,9 @@ pub struct ImageConfig {
     /// The version numbers in those variables that hold the version of a known product, such as `PG_MAJOR`, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub versions: BTreeMap<String, String>,
+    /// The paths in those variables that set the data directory of a known database, such as `PGDATA`, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub data_directories: BTreeMap<String, String>,
     /// The build steps, oldest first.
     pub history: Vec<BuildStep>,
 }

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::image::registry::FactQuery;
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig};
 use crate::plan::{Step, StepState};
 use crate::planner::check::Checked;
 use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
+use crate::reference::ImageRef;
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
 use crate::swarm::{Database, Service, ServiceMode, is_postgres};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 use crate::world::World;
-use crate::world::exposure::{Ballot, Exposure, Move, Voters};
+use crate::world::exposure::{Ballot, DataLoss, Exposure, Move, Voters};
 
 /// Returns what a running service would lose at its next restart.
 pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
@@ -22,16 +23,16 @@ pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
     if service.mode == ServiceMode::Replicated(0) {
         return Vec::new();
     }
-    let ends = exposure.data_ends().then(|| data_ends(service));
+    let ends = exposure.data_loss(None).map(|loss| data_ends(service, &loss));
     ends.into_iter().chain(data_stays(service, exposure, &exposure.hosts(), "restart")).collect()
 }
 
 /// Returns what a new database would lose later. It has no data yet, so nothing has to be acknowledged.
 pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
     let exposure = Exposure::of(world, service);
-    if exposure.data_ends() {
-        let message = data_ends(service).message;
-        let hint = format!("give it a volume, or label it `{DATA_LABEL}={DISPOSABLE}`");
+    if let Some(loss) = exposure.data_loss(None) {
+        let message = data_ends(service, &loss).message;
+        let hint = format!("{}, or label it `{DATA_LABEL}={DISPOSABLE}`", missing_mount(&loss));
         return Some(about(service, Severity::Info, Code::DataEnds, message).hint(hint));
     }
     let is_database = Database::of(service).is_some_and(|database| database.serves_data());
@@ -49,12 +50,65 @@ fn named(hosts: &BTreeSet<&str>) -> String {
     clean(&join_names(&hosts.iter().collect::<Vec<_>>(), NAMED))
 }
 
-fn data_ends(service: &Service) -> Finding {
-    let message = "it seems to be a database without a mount for its data: the data ends with its task";
+fn data_ends(service: &Service, loss: &DataLoss) -> Finding {
+    let cause = match loss {
+        DataLoss::NoMount => "it seems to be a database without a mount for its data".to_owned(),
+        DataLoss::Uncovered(directory) => format!("no persistent mount covers its data directory {directory}"),
+        DataLoss::UncoveredSetting(name) => format!("no persistent mount covers the data directory that {name} sets"),
+        DataLoss::Hidden { volume, mount } => {
+            format!("its image puts an anonymous volume at {volume}, on top of the mount at {mount}")
+        }
+    };
+    let message = clean(&format!("{cause}: the data ends with its task"));
     about(service, Severity::Warning, Code::DataEnds, message).service_hint(|name| {
         let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {}`", quoted(name));
-        format!("save the data first, and give it a volume; if the data is disposable: {label}")
+        format!("save the data first, and {}; if the data is disposable: {label}", missing_mount(loss))
     })
+}
+
+fn missing_mount(loss: &DataLoss) -> String {
+    match loss {
+        DataLoss::NoMount => "give it a volume".to_owned(),
+        DataLoss::Uncovered(path) | DataLoss::Hidden { volume: path, .. } => {
+            clean(&format!("mount a volume at {path}"))
+        }
+        DataLoss::UncoveredSetting(name) => format!("point {name} to a mounted volume"),
+    }
+}
+
+/// Returns the configuration of a running image from its registry, or else from the connected engine. Adds the queries for it.
+fn image_config<'a>(facts: &'a Facts, reference: &str, wants: &mut Vec<FactQuery>) -> Option<&'a ImageConfig> {
+    wants.push(FactQuery::Image(reference.to_owned()));
+    match facts.image(reference) {
+        Fact::Unknown | Fact::Pending => return None,
+        Fact::Known { value, via: FactSource::Registry, .. } => {
+            let by_digest = ImageRef::parse(reference).ok()?.by_digest(&value.digest);
+            let info = facts.image_info(&by_digest);
+            wants.push(FactQuery::ImageInfo(by_digest));
+            if info.failed().is_none() {
+                return Some(&info.known()?.config);
+            }
+        }
+        Fact::Known { .. } | Fact::Failed { .. } => {}
+    }
+    wants.push(FactQuery::Local(reference.to_owned()));
+    facts.local(reference).known()?.as_ref()?.config.as_deref()
+}
+
+/// Reports data that ends with the tasks that a step stops.
+fn lost_data(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    one: &Interruption<'_>,
+    wants: &mut Vec<FactQuery>,
+) -> Option<Finding> {
+    let exposure = Exposure::of(input.world, one.service);
+    if one.at_once == 0 || !exposure.runs() || draft.subject(one.service).is_disposable() {
+        return None;
+    }
+    let image =
+        if exposure.is_data_loss_up_to_image() { image_config(input.facts, one.service.image(), wants) } else { None };
+    Some(data_ends(one.service, &exposure.data_loss(image)?))
 }
 
 /// Warns if a new task may start on another node than the `hosts` that have the data; without any, they are not known.
@@ -103,12 +157,11 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let all = interruptions(input, draft);
     let mut weighed: Vec<Voters<'_>> = Vec::new();
     for one in &all {
-        let exposure = Exposure::of(input.world, one.service);
-        let is_waived = draft.subject(one.service).safety_label(DATA_LABEL) == Some(DISPOSABLE);
-        let ends =
-            (one.at_once > 0 && exposure.runs() && exposure.data_ends() && !is_waived).then(|| data_ends(one.service));
-        let found =
-            [ends, left_data(input, draft, one, &mut checked.wants), unguarded_primary(input, draft, one, &all)];
+        let found = [
+            lost_data(input, draft, one, &mut checked.wants),
+            left_data(input, draft, one, &mut checked.wants),
+            unguarded_primary(input, draft, one, &all),
+        ];
         let step = &draft.steps[one.at];
         for mut finding in found.into_iter().flatten() {
             if step.node().is_some() {

@@ -2,6 +2,7 @@
 //!
 //! All of it is inferred from names, so whatever rests on it is a guess.
 
+mod layout;
 pub(crate) mod release_lines;
 mod table;
 
@@ -9,6 +10,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+pub use layout::directory_setting;
 use table::{POSTGRESQL, PRODUCTS, TOOLS};
 
 use crate::reference::ImageRef;
@@ -24,8 +26,12 @@ pub struct Product {
     pub is_database: bool,
     /// The words by which the last part of a repository's name is recognized; one with a `/` is the end of a whole path.
     names: &'static [&'static str],
-    /// The folders in which its images keep the data. A folder that any program may use, such as `/data`, is left out.
+    /// The folders by which a mount is recognized as its data. A folder that any program may use, such as `/data`, is left out.
     data_directories: &'static [&'static str],
+    /// The exact directories that its images write to by default, that of the official image first.
+    default_directories: &'static [&'static str],
+    /// The options and variables that move the data to another directory, the strongest first.
+    pub(crate) directory_settings: &'static [&'static str],
     /// The variables of its images that hold its version, the most reliable first.
     version_variables: &'static [&'static str],
     /// The letters before its version in the tag of an image that bundles it: `pg` in `2.17.2-pg16`.
@@ -89,11 +95,10 @@ pub(crate) enum Upgrade {
 impl Product {
     /// Returns the product whose server a repository holds, by its name. Tools for a product are none.
     pub fn of_image(image: &ImageRef) -> Option<&'static Self> {
-        let words: Vec<&str> =
-            name_words(image).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit())).collect();
-        if words.iter().any(|word| TOOLS.contains(word)) {
+        if is_tool(image) {
             return None;
         }
+        let words: Vec<&str> = plain_words(image).collect();
         let is_named = |name: &&str| {
             if name.contains('/') {
                 return format!("/{}", image.path).ends_with(&format!("/{name}"));
@@ -107,6 +112,10 @@ impl Product {
     /// Returns each product that keeps its data in a folder of a container, or in a parent of it: a fork keeps the folder of its origin.
     pub(crate) fn all_of_data_directory(mount_target: &str) -> impl Iterator<Item = &'static Self> {
         PRODUCTS.iter().filter(move |product| product.keeps_data_in(mount_target))
+    }
+
+    pub(crate) fn named(name: &str) -> Option<&'static Self> {
+        PRODUCTS.iter().find(|product| product.name == name)
     }
 
     /// Returns PostgreSQL, for a service that its labels make one.
@@ -147,6 +156,16 @@ impl Product {
 /// (zalando/spilo, `PGOLDVERSIONS` in its Dockerfile).
 pub(crate) fn earlier_majors_in(image: &ImageRef) -> u64 {
     if name_words(image).any(|word| word == "spilo") { 4 } else { 0 }
+}
+
+/// Returns whether the name of an image is that of a tool for a product, such as `postgres-backup`.
+pub(crate) fn is_tool(image: &ImageRef) -> bool {
+    plain_words(image).any(|word| TOOLS.contains(&word))
+}
+
+/// Returns the words of a repository's name without their version numbers: `postgres` of `postgres16`.
+fn plain_words(image: &ImageRef) -> impl Iterator<Item = &str> {
+    name_words(image).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()))
 }
 
 /// Returns the words of the last part of a repository's name.

@@ -9,6 +9,8 @@ const DATABASE: Product = Product {
     is_database: true,
     names: &[],
     data_directories: &[],
+    default_directories: &[],
+    directory_settings: &[],
     version_variables: &[],
     version_marker: None,
     majors: 1..=30,
@@ -47,6 +49,22 @@ pub(super) const POSTGRESQL: Product = Product {
         "/home/postgres/pgdata",
         "/bitnami/postgresql",
     ],
+    default_directories: &[
+        "/var/lib/postgresql/data",
+        "/var/lib/pgsql/data",
+        "/opt/pgedge/data",
+        "/home/postgres/pgdata/data",
+        "/home/postgres/pgdata/pgroot",
+        "/bitnami/postgresql/data",
+    ],
+    directory_settings: &[
+        "data_directory",
+        "-D",
+        "PATRONI_POSTGRESQL_DATA_DIR",
+        "POSTGRESQL_DATA_DIR",
+        "PGDATA",
+        "PGROOT",
+    ],
     version_variables: &["PG_MAJOR", "PG_VERSION", "PGVERSION", "POSTGRESQL_VERSION"],
     version_marker: Some("pg"),
     majors: 8..=40,
@@ -67,6 +85,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "MongoDB",
         names: &["mongo", "mongod", "mongodb"],
         data_directories: &["/data/db", "/data/configdb", "/bitnami/mongodb"],
+        default_directories: &["/data/db", "/bitnami/mongodb/data"],
+        directory_settings: &["--dbpath"],
         version_variables: &["MONGO_VERSION", "MONGO_MAJOR"],
         majors: 2..=30,
         data_step: Some(DataStep {
@@ -82,6 +102,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "MySQL",
         names: &["mysql", "percona"],
         data_directories: &["/var/lib/mysql", "/bitnami/mysql"],
+        default_directories: &["/var/lib/mysql", "/bitnami/mysql/data"],
+        directory_settings: &["--datadir"],
         version_variables: &["MYSQL_VERSION", "MYSQL_MAJOR"],
         majors: 5..=99,
         data_step: Some(DataStep {
@@ -98,6 +120,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "MariaDB",
         names: &["mariadb"],
         data_directories: &["/var/lib/mysql", "/bitnami/mariadb"],
+        default_directories: &["/var/lib/mysql", "/bitnami/mariadb/data"],
+        directory_settings: &["--datadir"],
         version_variables: &["MARIADB_VERSION", "MARIADB_MAJOR"],
         majors: 5..=30,
         data_step: Some(DataStep {
@@ -112,6 +136,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "SQL Server",
         names: &["mssql", "mssql/server", "mssql/rhel/server"],
         data_directories: &["/var/opt/mssql"],
+        default_directories: &["/var/opt/mssql/data"],
+        directory_settings: &["MSSQL_DATA_DIR"],
         majors: 2017..=2099,
         data_step: Some(DataStep { upgrade: Upgrade::InPlace, advice: "back up every database first", ..BY_MAJOR }),
         ..DATABASE
@@ -120,6 +146,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "Elasticsearch",
         names: &["elasticsearch"],
         data_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch"],
+        default_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch/data"],
+        directory_settings: &["-Epath.data", "path.data"],
         data_step: Some(DataStep {
             upgrade: Upgrade::InPlaceByMajor,
             detours: &[
@@ -137,6 +165,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "OpenSearch",
         names: &["opensearch"],
         data_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch"],
+        default_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch/data"],
+        directory_settings: &["-Epath.data", "path.data"],
         data_step: Some(DataStep {
             upgrade: Upgrade::InPlaceByMajor,
             refusal: Refusal::AnyUpdate,
@@ -149,6 +179,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "Cassandra",
         names: &["cassandra"],
         data_directories: &["/var/lib/cassandra", "/bitnami/cassandra"],
+        default_directories: &["/var/lib/cassandra/data", "/bitnami/cassandra/data"],
         version_variables: &["CASSANDRA_VERSION"],
         data_step: Some(DataStep {
             upgrade: Upgrade::InPlaceByMajor,
@@ -161,6 +192,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "ClickHouse",
         names: &["clickhouse"],
         data_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse"],
+        default_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse/data"],
         majors: 18..=99,
         data_step: Some(DataStep {
             minor_is_safe_from: NEVER,
@@ -174,6 +206,19 @@ pub(super) static PRODUCTS: &[Product] = &[
         name: "InfluxDB",
         names: &["influxdb"],
         data_directories: &["/var/lib/influxdb", "/var/lib/influxdb2", "/var/lib/influxdb3"],
+        default_directories: &[
+            "/var/lib/influxdb2",
+            "/var/lib/influxdb/data",
+            "/var/lib/influxdb3",
+            "/bitnami/influxdb",
+        ],
+        directory_settings: &[
+            "--data-dir",
+            "--engine-path",
+            "INFLUXDB3_DB_DIR",
+            "INFLUXD_ENGINE_PATH",
+            "INFLUXDB_DATA_DIR",
+        ],
         version_variables: &["INFLUXDB_VERSION"],
         data_step: Some(DataStep {
             upgrade: Upgrade::Migration,
@@ -197,24 +242,72 @@ pub(super) static PRODUCTS: &[Product] = &[
         }),
         ..DATABASE
     },
-    Product { name: "Redis", names: &["redis"], data_directories: &["/var/lib/redis", "/bitnami/redis"], ..DATABASE },
-    Product { name: "Valkey", names: &["valkey"], data_directories: &["/bitnami/valkey"], ..DATABASE },
-    Product { name: "KeyDB", names: &["keydb"], ..DATABASE },
-    Product { name: "ScyllaDB", names: &["scylla"], data_directories: &["/var/lib/scylla"], ..DATABASE },
-    Product { name: "etcd", names: &["etcd"], data_directories: &["/var/lib/etcd", "/bitnami/etcd"], ..DATABASE },
-    Product { name: "CouchDB", names: &["couchdb"], data_directories: &["/opt/couchdb/data"], ..DATABASE },
+    Product {
+        name: "Redis",
+        names: &["redis"],
+        data_directories: &["/var/lib/redis", "/bitnami/redis"],
+        default_directories: &["/data", "/var/lib/redis", "/bitnami/redis/data"],
+        directory_settings: &["--dir"],
+        ..DATABASE
+    },
+    Product {
+        name: "Valkey",
+        names: &["valkey"],
+        data_directories: &["/bitnami/valkey"],
+        default_directories: &["/data", "/bitnami/valkey/data"],
+        directory_settings: &["--dir"],
+        ..DATABASE
+    },
+    Product {
+        name: "KeyDB",
+        names: &["keydb"],
+        default_directories: &["/data", "/bitnami/keydb/data"],
+        directory_settings: &["--dir"],
+        ..DATABASE
+    },
+    Product {
+        name: "ScyllaDB",
+        names: &["scylla"],
+        data_directories: &["/var/lib/scylla"],
+        default_directories: &["/var/lib/scylla/data"],
+        directory_settings: &["--workdir"],
+        ..DATABASE
+    },
+    Product {
+        name: "etcd",
+        names: &["etcd"],
+        data_directories: &["/var/lib/etcd", "/bitnami/etcd"],
+        directory_settings: &["--data-dir", "ETCD_DATA_DIR"],
+        ..DATABASE
+    },
+    Product {
+        name: "CouchDB",
+        names: &["couchdb"],
+        data_directories: &["/opt/couchdb/data"],
+        default_directories: &["/opt/couchdb/data", "/bitnami/couchdb/data"],
+        ..DATABASE
+    },
     Product {
         name: "Couchbase",
         names: &["couchbase", "couchbase/server"],
         data_directories: &["/opt/couchbase/var"],
+        default_directories: &["/opt/couchbase/var"],
         ..DATABASE
     },
     Product { name: "Oracle Database", data_directories: &["/opt/oracle/oradata"], ..DATABASE },
-    Product { name: "Neo4j", names: &["neo4j"], ..DATABASE },
+    Product {
+        name: "Neo4j",
+        names: &["neo4j"],
+        default_directories: &["/data", "/bitnami/neo4j/data"],
+        directory_settings: &["NEO4J_server_directories_data"],
+        ..DATABASE
+    },
     Product {
         name: "CockroachDB",
         names: &["cockroach", "cockroachdb"],
         data_directories: &["/cockroach/cockroach-data"],
+        default_directories: &["/cockroach/cockroach-data"],
+        directory_settings: &["--store"],
         ..DATABASE
     },
 ];

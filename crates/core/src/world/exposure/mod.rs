@@ -1,13 +1,16 @@
 //! The one answer to "what does it cost to stop or start a task of this service?": data that ends with the task, data that stays on
 //! its node, a majority, a primary. Plans, `check` and advice word it; none of them decides it again.
 
+mod data_directory;
 mod majority;
 
 use std::collections::BTreeSet;
 
+pub(crate) use data_directory::DataLoss;
 pub(crate) use majority::{Ballot, Voters};
 
 use super::World;
+use crate::image::registry::ImageConfig;
 use crate::swarm::members::cluster_members;
 use crate::swarm::safety_labels::{READY_LABEL, STEP_DOWN_LABEL};
 use crate::swarm::{
@@ -24,6 +27,13 @@ const REPLICATION_VARIABLES: [&str; 4] =
 pub(crate) struct Move<'a> {
     pub from: &'a str,
     pub to: &'a str,
+}
+
+/// A service that may keep data.
+enum DataKeeper<'a> {
+    Database(Database<'a>),
+    /// Only the volumes that its image declares can show that.
+    OtherProgram,
 }
 
 #[derive(Clone, Copy)]
@@ -44,18 +54,34 @@ impl<'a> Exposure<'a> {
             .is_none_or(|health| health.running > 0 && !(health.desired == 1 && health.state.is_loop()))
     }
 
-    /// Returns whether it is a database without a mount for its data. pgEdge's control plane gives each instance one.
-    pub(crate) fn data_ends(self) -> bool {
+    /// Returns why its data ends with its task, if it does. `image` is `None` if its image could not be looked up.
+    pub(crate) fn data_loss(self, image: Option<&ImageConfig>) -> Option<DataLoss> {
+        match self.data_keeper()? {
+            DataKeeper::Database(database) => data_directory::of_database(self.service, database, image),
+            DataKeeper::OtherProgram => data_directory::of_other_program(self.service, image?),
+        }
+    }
+
+    /// Returns whether [`Self::data_loss`] may depend on its image.
+    pub(crate) fn is_data_loss_up_to_image(self) -> bool {
+        match self.data_keeper() {
+            Some(DataKeeper::Database(_)) => data_directory::data_mounts(self.service).next().is_some(),
+            Some(DataKeeper::OtherProgram) => true,
+            None => false,
+        }
+    }
+
+    /// Returns `None` for a service that has no data to lose. pgEdge's control plane gives each instance a mount.
+    fn data_keeper(self) -> Option<DataKeeper<'a>> {
         let service = self.service;
-        Database::of(service).is_some_and(|database| {
-            database.serves_data()
-                && !database.is_certain()
-                && !service.mode.is_job()
-                && !service.is_disposable()
-                && (database.data_mounts().next().is_none() || service.names.is_pgdata_unmounted)
-                && service.needs.cluster_volumes.is_empty()
-                && !self.is_lone_cache(database)
-        })
+        if service.mode.is_job() || service.is_disposable() {
+            return None;
+        }
+        let Some(database) = Database::of(service).filter(|database| !database.is_known_by_mount_only()) else {
+            return data_directory::may_rely_on_volumes(service).then_some(DataKeeper::OtherProgram);
+        };
+        let is_cache = data_directory::data_mounts(service).next().is_none() && self.is_lone_cache(database);
+        (database.serves_data() && !database.is_certain() && !is_cache).then_some(DataKeeper::Database(database))
     }
 
     /// Returns the other services of its group that may be members of its database, or of its db node.
@@ -191,7 +217,7 @@ mod tests {
             });
             let mut world = World::default();
             world.apply(Observation::Services(services.to_vec()), sample::NOW);
-            assert_eq!(Exposure::of(&world, &services[0]).data_ends(), ends, "{names:?}");
+            assert_eq!(Exposure::of(&world, &services[0]).data_loss(None).is_some(), ends, "{names:?}");
         }
     }
 }

@@ -335,6 +335,7 @@ fn a_pause_names_what_else_needs_attention() {
             origin: pinnace_core::image::registry::LocalOrigin::Registry,
             build,
             contents: Vec::new(),
+            config: None,
         });
         let learned = FactUpdate::Local(asked, Fact::Known { value, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });

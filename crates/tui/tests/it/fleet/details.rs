@@ -20,7 +20,8 @@ fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
         assigned_ports: None,
-        is_pgdata_unmounted: false,
+        mount_points: Vec::new(),
+        directory_settings: Vec::new(),
         aliases: HostNames::default(),
         hosts: HostNames::default(),
         command: pinnace_core::swarm::CommandSigns::default(),

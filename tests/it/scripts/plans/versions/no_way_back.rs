@@ -8,7 +8,9 @@ const NEW: &str = "elasticsearch:8.17.4";
 
 fn swarm(old: &str, new: &str, behaviour: &str, more: &str) -> Swarm {
     let db = service(old, "/srv").replace("pinned", "stack = 's'\npinned");
-    Swarm::of(&[NODE, &image(old, ""), &image(new, &format!("behaviour = '{behaviour}'")), &db, more].concat())
+    let volume = "volumes = ['/srv']";
+    let images = image(old, volume) + &image(new, &format!("{volume}\nbehaviour = '{behaviour}'"));
+    Swarm::of(&[NODE, &images, &db, more].concat())
 }
 
 #[tokio::test(start_paused = true)]

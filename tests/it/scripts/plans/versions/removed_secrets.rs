@@ -109,6 +109,8 @@ async fn the_console_asks_when_it_checks_and_again_after_another_rollback() {
     assert_eq!(asked(), 0);
     desk.run_action(Action::Redeploy);
     desk.wait("the question about the secret", 30, |_| asked() == 1).await;
+    // Only a plan that is complete can become stale.
+    desk.idle(2).await;
     roll_back_without(&swarm, &[ConfigOrSecret::Secrets]).await;
     desk.wait("the stale plan", 60, |text| text.contains("is blocked now: its spec names the secret old")).await;
     desk.press("ctrl-r");

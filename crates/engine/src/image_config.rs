@@ -3,7 +3,7 @@
 //! Each value is read separately: a value of an unexpected form is left out and does not affect the others.
 
 use pinnace_core::image::registry::{BuildStep, ImageConfig};
-use pinnace_core::reference::product::{is_version_variable, version_numbers};
+use pinnace_core::reference::product::{directory_setting, is_version_variable, version_numbers};
 use pinnace_core::reference::{Digest, Platform};
 use pinnace_core::text::passwords::without_passwords;
 use pinnace_core::text::sanitize::clean;
@@ -18,7 +18,7 @@ const MANY: usize = 1000;
 
 /// An image configuration, with the parts that describe the manifest kept apart.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ParsedImageConfig {
+pub(crate) struct ParsedImageConfig {
     /// The platform that the image is built for; `None` where the configuration does not name one.
     pub platform: Option<Platform>,
     /// The digests of the uncompressed layers, the lowest first; `None` for a digest of an unknown kind.
@@ -27,15 +27,17 @@ pub(super) struct ParsedImageConfig {
 }
 
 impl ParsedImageConfig {
-    /// Returns whether it has all version numbers: the pinnace that stored it may have known fewer products.
-    pub(super) fn is_complete(&self) -> bool {
-        let ImageConfig { env, versions, .. } = &self.config;
-        env.iter().all(|name| versions.contains_key(name) || !is_version_variable(name, env))
+    /// Returns whether it has all version numbers and data directories: the pinnace that stored it may have known fewer.
+    pub(crate) fn is_complete(&self) -> bool {
+        let ImageConfig { env, versions, data_directories, .. } = &self.config;
+        let has_version = |name: &String| versions.contains_key(name) || !is_version_variable(name, env);
+        let has_directory = |name: &String| data_directories.contains_key(name) || directory_setting(name).is_none();
+        env.iter().all(|name| has_version(name) && has_directory(name))
     }
 }
 
 /// Cleans a text from a registry and limits its length.
-pub(super) fn short(text: &str) -> String {
+pub(crate) fn short(text: &str) -> String {
     let cleaned = clean(text);
     match cleaned.char_indices().nth(LONGEST) {
         Some((at, _)) => format!("{}…", &cleaned[..at]),
@@ -44,17 +46,29 @@ pub(super) fn short(text: &str) -> String {
 }
 
 /// Reads a configuration; a body that is not JSON gives an empty one.
-pub(super) fn read(body: &[u8]) -> ParsedImageConfig {
+pub(crate) fn read(body: &[u8]) -> ParsedImageConfig {
     let all: Value = serde_json::from_slice(body).unwrap_or_default();
     let platform = Platform::new(&text(&all["os"]), &text(&all["architecture"]));
     let diff_ids = items(&all["rootfs"]["diff_ids"]).map(|it| Digest::parse(it.as_str()?)).collect();
-    let run = &all["config"];
+    let config = ImageConfig {
+        created: all["created"].as_str().and_then(Time::parse),
+        history: items(&all["history"]).take(MANY).map(step).collect(),
+        ..run_settings(&all["config"])
+    };
+    let known = !platform.is_unknown() && !platform.os.is_empty();
+    ParsedImageConfig { platform: known.then_some(platform), diff_ids, config }
+}
+
+/// Reads how a container of the image is run. The engine describes its own images in the same form.
+pub(crate) fn run_settings(run: &Value) -> ImageConfig {
     let health = words(&run["Healthcheck"]["Test"]);
     let entries = words(&run["Env"]);
     let env = entries.iter().map(|it| it.split('=').next().unwrap_or_default().to_owned());
     let env: Vec<String> = env.filter(|name| !name.is_empty()).collect();
-    let config = ImageConfig {
-        created: all["created"].as_str().and_then(Time::parse),
+    let variables = entries.iter().map(|entry| entry.split_once('=').unwrap_or((entry, "")));
+    let directories = variables.filter(|(name, _)| directory_setting(name).is_some());
+    ImageConfig {
+        data_directories: directories.map(|(name, path)| (name.to_owned(), path.to_owned())).collect(),
         labels: pairs(&run["Labels"]),
         entrypoint: words(&run["Entrypoint"]),
         cmd: words(&run["Cmd"]),
@@ -67,10 +81,8 @@ pub(super) fn read(body: &[u8]) -> ParsedImageConfig {
         health: if health.first().is_some_and(|it| it == "NONE") { Vec::new() } else { without_passwords(&health) },
         versions: version_numbers(&entries, &env),
         env,
-        history: items(&all["history"]).take(MANY).map(step).collect(),
-    };
-    let known = !platform.is_unknown() && !platform.os.is_empty();
-    ParsedImageConfig { platform: known.then_some(platform), diff_ids, config }
+        ..ImageConfig::default()
+    }
 }
 
 fn text(value: &Value) -> String {

@@ -1,0 +1,54 @@
+//! Where the images of a database keep the data unless a setting moves it.
+
+use std::path::Path;
+
+use super::Product;
+use super::table::{POSTGRESQL, PRODUCTS};
+use crate::reference::ImageRef;
+
+/// The volume of PostgreSQL's official image from version 18 on. Before that, the volume was its subfolder `data`.
+const POSTGRESQL_HOME: &str = "/var/lib/postgresql";
+const FIRST_IN_HOME: u64 = 18;
+
+#[derive(Debug, Default)]
+pub(crate) struct Layout {
+    /// The directories of which the server uses one, the most likely first.
+    pub directories: Vec<String>,
+    /// The volumes that the image is assumed to declare, because it could not be looked up.
+    pub volumes: Vec<String>,
+}
+
+impl Product {
+    /// Returns the layout of one of the product's images. `declared` has the image's volumes, if the image was looked up.
+    pub(crate) fn layout(&self, image: &ImageRef, declared: Option<&[String]>) -> Layout {
+        let volumes = declared.unwrap_or_default();
+        let mut directories: Vec<String> = self.default_directories.iter().map(|path| (*path).to_owned()).collect();
+        let mut official = directories.first().cloned();
+        if *self == POSTGRESQL {
+            let declares = |path: &str| volumes.iter().any(|volume| Path::new(volume) == Path::new(path));
+            let major = self.named_version(image, None).map(|version| version.major());
+            let is_in_home = major.map_or(declares(POSTGRESQL_HOME), |major| major >= FIRST_IN_HOME);
+            if is_in_home && !declares(&directories[0]) {
+                directories[0] = format!("{POSTGRESQL_HOME}/{}/docker", major.unwrap_or(FIRST_IN_HOME));
+            }
+            official = official.filter(|_| major.is_some() && !is_in_home);
+        }
+        if image.path.contains("bitnami") {
+            prefer(&mut directories, |directory| directory.starts_with("/bitnami"));
+        }
+        prefer(&mut directories, |directory| volumes.iter().any(|volume| directory.starts_with(volume)));
+        Layout { directories, volumes: Vec::from_iter(official.filter(|_| declared.is_none())) }
+    }
+}
+
+/// Keeps only the directories that match, unless none does.
+fn prefer(directories: &mut Vec<String>, matches: impl Fn(&Path) -> bool) {
+    if directories.iter().any(|directory| matches(Path::new(directory))) {
+        directories.retain(|directory| matches(Path::new(directory)));
+    }
+}
+
+/// Recognizes a variable or an option that sets the data directory of a known database.
+pub fn directory_setting(name: &str) -> Option<&'static str> {
+    PRODUCTS.iter().flat_map(|product| product.directory_settings).copied().find(|known| *known == name)
+}
