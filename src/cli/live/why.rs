@@ -8,7 +8,7 @@ use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
-use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check, running_logs};
+use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check, rejections, running_logs};
 use pinnace_core::history::{DockerRollback, TargetSearch};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
@@ -61,6 +61,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
+    // Only its earlier tasks show whether nodes reject a service that runs.
+    let piled_up =
+        world.members(&group).filter(|service| is_meant(service) && rejections::is_piled_up(&world, service));
+    let piled_up: Vec<_> = piled_up.map(|service| service.id.clone()).collect();
+    session.cluster.learn_causes(&piled_up, Attention::All, &mut world, &mut facts).await;
     let query = measure::query_for_limits(&session, &world, &meant);
     measure::read(&session, &mut world, &query, all_nodes).await?;
     let mut services: Vec<Service> = world.members(&group).filter(|service| is_meant(service)).cloned().collect();

@@ -8,6 +8,7 @@ pub mod last_words;
 mod model;
 mod next_step;
 pub mod placement;
+pub mod rejections;
 pub mod running_logs;
 pub mod service_report;
 pub mod spread;

@@ -6,11 +6,12 @@ use super::cause::{self, diagnose};
 use super::concerns::{self, Concern, ConcernKind};
 use super::next_step::{mend_root, step};
 use super::running_logs::BUDGET;
-use super::{Diagnosis, NEIGHBOURS, NextStep, circumstances};
+use super::{Diagnosis, NEIGHBOURS, NextStep, circumstances, rejections};
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::{GroupKey, HealthState, Service};
 use crate::text::command::Command;
 use crate::world::World;
+use crate::world::rejections::Rejections;
 
 #[derive(Clone, Debug)]
 pub struct ServiceReport<'a> {
@@ -115,6 +116,11 @@ pub fn queries<'a>(
     let unread = meant.iter().take(BUDGET).filter(|service| !world.knows_history(&service.id));
     wants.extend(unread.map(|service| FactQuery::Tasks(service.id.clone())));
     wants.extend(cause::queries(world, facts, meant.iter().copied()));
+    if attention == Attention::All {
+        for service in meant.iter().take(BUDGET).filter(|service| !is_in_trouble(service)) {
+            wants.extend(rejections::queries(world, facts, service, &Rejections::of(world, service)));
+        }
+    }
     // They may be victims, or share a node. No registry is waited for on their account.
     let with_others = meant.iter().copied().chain(world.failing().filter(|other| is_in_trouble(other)));
     wants.extend(cause::queries(world, facts, with_others).into_iter().filter(FactQuery::is_for_cluster));

@@ -9,6 +9,7 @@ use crate::text::name_list::{counted, join_names};
 use crate::text::sanitize::clean;
 use crate::world::World;
 use crate::world::exposure::Exposure;
+use crate::world::rejections::Rejections;
 
 /// The services that a redeploy would spread better, and the nodes that would get tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,11 +24,15 @@ fn can_move(world: &World, service: &Service) -> bool {
         && !service.needs.has_preferences
         && world.state(&service.id) == HealthState::Ok
         && Exposure::of(world, service).is_free_to_move()
+        && Rejections::of(world, service).on_nodes_for(service).0.is_empty()
 }
 
+/// A failed pull is left to [`Rejections`], which knows when new credentials have outdated it.
 fn failed_last_on(world: &World, service: &Service, node: &Node) -> bool {
     let there = world.tasks(&service.id).iter().filter(|task| task.node.as_ref() == Some(&node.id));
-    there.max_by_key(|task| task.created).is_some_and(|task| task.failed() && service.is_revision_of(task))
+    there
+        .max_by_key(|task| task.created)
+        .is_some_and(|task| task.failed() && !task.lacked_its_image() && service.is_revision_of(task))
 }
 
 impl UnevenSpread {

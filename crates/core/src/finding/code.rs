@@ -258,6 +258,11 @@ codes! {
         "start-first needs room for one more task, and no node has it: node-1 (port 5432/tcp in use)";
         "Make room first, or update stop-first, so that the old task frees its place.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2: the task stays pending";
+    NodeRejects = "node-rejects", "warning; info in a rollback":
+        "A node has rejected tasks of the service, and nothing shows that the cause is gone: it could not pull the image, or lacks a bind source, for example. Docker still prefers that node for new tasks, because it has the fewest.";
+        "new tasks may be rejected, as earlier ones were: wrk-1, wrk-2 could not pull the image";
+        "Fix the cause first, for example with `pinnace set SERVICE --send-credentials`. If you have already fixed it on the node, acknowledge the warning: it ends once a task has run there.";
+        "observed on Docker Engine 28.5.2: a missing image and a missing bind source are no filters of the scheduler";
     NodeNotReady = "node-not-ready", "error if no other node is left, warning for global services":
         "A node that would run the service is down, paused or drained: the old task would stop, and the new one stay pending.";
         "mgr-3 (ready, pause) accepts no new tasks: the old task would stop and the new one stay pending";
@@ -671,7 +676,7 @@ codes! {
         "Start it again afterwards: `pinnace redeploy SERVICE`.";
         "observed on Docker Engine 28.5.2; swarmkit's restart supervisor, which starts to count again when another leader is elected";
     TaskStranded = "task-stranded", "warning":
-        "A drain stops a task, and no other node accepts its replacement, or not together with those of the other tasks. It stays pending until a node accepts it.";
+        "A drain stops a task, and no other node accepts its replacement, or not together with those of the other tasks. It stays pending until a node accepts it. A node that has rejected the service's tasks before does not count as a place for them.";
         "no other node accepts it: mgr-1, mgr-2 (does not satisfy node.hostname==mgr-3)";
         "Make room on another node first, or accept that it is down until the node is active again. Of a database, fail over first if the task is the primary.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2";
@@ -681,9 +686,9 @@ codes! {
         "Roll the service back first, or wait for its rollout to finish.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
     DataEnds = "data-ends", "warning; info for a new service":
-        "A database has no mount for its data, so the data ends with its task. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB counts as a cache, and is spared.";
-        "it seems to be a database without a mount for its data: the data ends with its task";
-        "Save the data, and give the service a volume. If the data is disposable, set the service label `pinnace.data=disposable`.";
+        "No bind mount or named volume covers the directory where a program keeps its data, so the data ends with its task. For example, the mount has a mistyped path, or is a parent of a volume that the image declares. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB without a mount counts as a cache, and is spared.";
+        "no persistent mount covers its data directory /var/lib/mysql: the data ends with its task";
+        "Save the data, and mount a volume at that directory. If a configuration file moves the data to a mount, set the same directory with the server's option or variable too, such as `--datadir`. If the data is disposable, set the service label `pinnace.data=disposable`.";
         "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
     DataStays = "data-stays", "warning; info for a new service, a stop, and a rollback that risks no running database":
         "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its replacement starts with what the other node has, such as an empty volume.";

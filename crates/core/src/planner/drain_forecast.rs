@@ -17,6 +17,7 @@ use crate::swarm::{
 use crate::time::{Time, age};
 use crate::world::World;
 use crate::world::exposure::Exposure;
+use crate::world::rejections::Rejections;
 
 /// The time that Docker gives a task to stop, unless its service says otherwise.
 const USUAL_STOP: Duration = Duration::from_secs(10);
@@ -89,7 +90,7 @@ impl<'a> DrainForecast<'a> {
         if was_failing && fate == TaskFate::Moves {
             "the drain does not wait for a new task".clone_into(&mut why);
         }
-        let is_changed = has_successor && !matches_target(task, service, &service.editable_fields);
+        let is_changed = has_successor && returns_changed(self.world, service, task);
         TaskForecast {
             task: task.id.clone(),
             service: service.name.clone(),
@@ -146,7 +147,7 @@ impl<'a> DrainForecast<'a> {
     fn fit(&self, service: &Service) -> (TaskFate, String) {
         let nodes = || self.world.nodes.values().filter(|node| !self.leaving.contains(&node.id));
         let refusal = |node| self.loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay);
-        let open: Vec<&Node> = nodes().filter(|node| refusal(node).is_none()).collect();
+        let mut open: Vec<&Node> = nodes().filter(|node| refusal(node).is_none()).collect();
         if open.is_empty() {
             let refusals: Vec<_> = nodes().filter_map(|node| Some((node, refusal(node)?))).collect();
             let why = if refusals.is_empty() {
@@ -155,6 +156,19 @@ impl<'a> DrainForecast<'a> {
                 format!("no other node accepts it: {}", listed(&refusals))
             };
             return (TaskFate::Stranded, why);
+        }
+        // The scheduler would choose these nodes. Somebody may have fixed one since, so the fate is not certain.
+        let mut rejections = Rejections::of(self.world, service);
+        rejections.0.retain(|rejection| open.iter().any(|node| node.id == rejection.node.id));
+        // A service without a running task loses nothing.
+        if self.world.running_tasks(&service.id).next().is_some() {
+            open.retain(|node| !rejections.has(node));
+        }
+        if open.is_empty() {
+            return (
+                TaskFate::MayStrand,
+                format!("the other nodes have rejected its tasks: {}", rejections.describe()),
+            );
         }
         let mut others = self.movers.clone();
         if let Some(own) = others.iter().position(|other| other.id == service.id) {
@@ -198,6 +212,19 @@ impl<'a> DrainForecast<'a> {
         !self.world.state(&service.id).is_trouble()
             && !self.world.tasks(&service.id).iter().any(|task| runs(task) && stays(task))
     }
+}
+
+/// Returns whether the successor of a task runs something else than the task.
+fn returns_changed(world: &World, service: &Service, task: &Task) -> bool {
+    // A finished update leaves a task with an older template only if they differ in their placement.
+    let is_settled = !has_open_rollout(service) && !world.state(&service.id).is_trouble();
+    let rest = task.rest.clone().filter(|_| !is_settled);
+    !matches_target(&Task { rest, ..task.clone() }, service, &service.editable_fields)
+}
+
+fn has_open_rollout(service: &Service) -> bool {
+    let has_ended = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
+    service.update.as_ref().is_some_and(|update| !has_ended(&update.state))
 }
 
 fn attempts(count: u64) -> String {
@@ -247,26 +274,34 @@ fn is_next_try(world: &World, service: &Service, task: &Task) -> bool {
 }
 
 /// Returns the queries for the task histories without which a forecast would be wrong: of jobs, whose tasks are in no
-/// list of running ones, of tasks with a limited number of restarts, and of services in a rollout or in trouble.
+/// list of running ones, of tasks with a limited number of restarts, of services in a rollout or in trouble, and of those that
+/// the other nodes may have rejected.
 pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<FactQuery> {
-    let limited: BTreeSet<&ServiceId> = leaving
-        .iter()
-        .flat_map(|node| tasks_on(world, node))
-        .filter(|(_, task)| task.restart_limit.is_some())
+    let tasks = leaving.iter().flat_map(|node| tasks_on(world, node));
+    let uncertain: BTreeSet<&ServiceId> = tasks
+        .filter(|(service, task)| task.restart_limit.is_some() || may_lack_a_place(world, service, leaving))
         .map(|(service, _)| &service.id)
         .collect();
     let needs = |service: &&Service| {
-        let ends = |state| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
-        let rolls = || service.update.as_ref().is_some_and(|update| !ends(update.state.clone()));
         match world.state(&service.id) {
             HealthState::Finished | HealthState::Stopped => false,
             _ if service.mode.is_job() => true,
             // A task that an update is about to start is in no list of running ones.
-            state => state.is_trouble() || limited.contains(&service.id) || rolls(),
+            state => state.is_trouble() || uncertain.contains(&service.id) || has_open_rollout(service),
         }
     };
     let unread = world.services.values().filter(|service| !world.knows_history(&service.id)).filter(needs);
     unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
+}
+
+/// Returns whether the tasks of a service depend on nodes that may have rejected it. A node that runs one task takes another,
+/// unless room is scarce.
+fn may_lack_a_place(world: &World, service: &Service, leaving: &BTreeSet<NodeId>) -> bool {
+    let needs = &service.needs;
+    let needs_room = needs.max_per_node > 0 || !needs.ports.is_empty() || !needs.reserved.is_empty();
+    let mut hosts = world.running_tasks(&service.id).filter_map(|task| world.node_of(task));
+    let runs_elsewhere = hosts.any(|node| node.takes_tasks() && !leaving.contains(&node.id));
+    matches!(service.mode, ServiceMode::Replicated(_)) && (needs_room || !runs_elsewhere)
 }
 
 fn database_member(service: &Service) -> String {

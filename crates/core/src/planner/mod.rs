@@ -104,14 +104,17 @@ pub(super) fn about(service: &Service, severity: Severity, code: Code, message: 
     Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
 }
 
-/// Leaves out that an image failed here, where a warning already says that the file brings it back.
+/// Leaves out the findings whose cause a warning already names: that the file brings back an image that failed here, or that
+/// nodes reject tasks because the stored credentials are refused.
 fn without_echoes(mut findings: Vec<Finding>) -> Vec<Finding> {
-    let warned =
-        findings.iter().filter(|finding| finding.is(Code::BringsBack) && finding.severity == Severity::Warning);
-    let warned: BTreeSet<String> = warned.flat_map(|finding| finding.services.clone()).collect();
-    let is_warned =
-        |finding: &Finding| !finding.services.is_empty() && finding.services.iter().all(|name| warned.contains(name));
-    findings.retain(|finding| !(finding.is(Code::FailedHere) && is_warned(finding)));
+    for (cause, echo) in [(Code::BringsBack, Code::FailedHere), (Code::StoredLogin, Code::NodeRejects)] {
+        let warned = findings.iter().filter(|finding| finding.is(cause) && finding.severity == Severity::Warning);
+        let warned: BTreeSet<String> = warned.flat_map(|finding| finding.services.clone()).collect();
+        let is_warned = |finding: &Finding| {
+            !finding.services.is_empty() && finding.services.iter().all(|name| warned.contains(name))
+        };
+        findings.retain(|finding| !(finding.is(echo) && is_warned(finding)));
+    }
     findings
 }
 

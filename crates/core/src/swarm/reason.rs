@@ -128,6 +128,13 @@ pub fn reports_full_disk(error: &str) -> bool {
     error.contains("no space left on device")
 }
 
+/// Returns whether the image has no build that the node can run.
+pub(crate) fn reports_wrong_platform(error: &str) -> bool {
+    ["no matching manifest", "no match for platform", "does not match the specified platform", "exec format error"]
+        .iter()
+        .any(|phrase| error.contains(phrase))
+}
+
 pub(crate) fn reports_out_of_memory(error: &str) -> bool {
     error.contains("OOM")
 }

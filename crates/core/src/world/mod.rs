@@ -13,6 +13,7 @@ mod membership;
 mod node_uses;
 mod observation;
 mod other_edits;
+pub(crate) mod rejections;
 mod releases;
 mod running_logs;
 pub mod selector;

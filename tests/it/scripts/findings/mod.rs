@@ -372,6 +372,7 @@ fn no_finding_is_left_out() {
         Code::ControlPlaneRestarts,
         Code::NotChecked,
         Code::StoredLogin,
+        Code::NodeRejects,
         Code::NotSigned,
         Code::NotUpdated,
         Code::SimilarStack,

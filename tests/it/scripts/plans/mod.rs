@@ -12,6 +12,7 @@ mod permanent;
 mod plan_options;
 mod refresh;
 mod registry_requests;
+mod rejections;
 mod rollback_parts;
 mod saved_plans;
 mod stale_plans;

@@ -24,6 +24,7 @@ pub use symptom::{Symptom, short_error};
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;
 use super::next_step::{mend_root, step};
+use super::rejections;
 use crate::diagnosis::{Diagnosis, NextStep, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
@@ -37,7 +38,7 @@ use crate::world::World;
 /// The most suspects that are named.
 const SUSPECTS: usize = 4;
 
-/// Diagnoses a service; `None` if it is well, had no failure lately, and no other fails for it.
+/// Diagnoses a service; `None` if it is well, had no failure lately, no node rejects it, and no other service fails for it.
 pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
     let root = causes(world).roots.get(&service.id);
     let mut victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
@@ -50,7 +51,14 @@ pub fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagn
         let next = Some(mend_root(&service.name, root.remedy.clone()));
         return Some(Diagnosis { is_wrong: true, symptom: blame(&victims), next, victims, ..Diagnosis::default() });
     }
-    let trouble = Trouble::of(world, service)?;
+    let trouble = Trouble::of(world, service);
+    // Recent crashes say more than the nodes that it avoids.
+    let has_crashed =
+        trouble.as_ref().is_some_and(|trouble| trouble.failures.iter().any(|task| task.exited_with_error()));
+    if !has_crashed && let Some(rejected) = rejections::diagnose(world, facts, service) {
+        return Some(rejected);
+    }
+    let trouble = trouble?;
     let mut diagnosis = Diagnosis { is_wrong, symptom: symptom::of_trouble(&trouble), victims, ..Diagnosis::default() };
     // A hold is its own reason, and without tasks nothing is known yet.
     if trouble.health.state == HealthState::HeldLong || !world.knows_history(&service.id) {

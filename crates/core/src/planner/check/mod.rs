@@ -23,6 +23,7 @@ mod pin_text;
 pub mod planned_update;
 pub(super) mod ports;
 mod registry;
+mod rejecting_nodes;
 pub(crate) mod removed_secrets;
 pub mod replicas;
 mod retries;
@@ -67,7 +68,7 @@ pub(super) struct Checked {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 11] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 12] = [
     decisions::check,
     docker_traps::check,
     file_images::check,
@@ -76,6 +77,7 @@ pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 11] = [
     other_stacks::check,
     other_updaters::check,
     ports::check,
+    rejecting_nodes::check,
     stakes::check,
     step_checks::check,
     stored_login::check,

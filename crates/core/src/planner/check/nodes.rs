@@ -2,6 +2,7 @@
 //!
 //! The engine refuses to remove a manager or a node that responds, unless it is forced (seen on 28.5.2). pinnace never forces it.
 
+use crate::diagnosis::rejections::remedy;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{NodeAction, OtherInstances, Step, TaskFate, TaskForecast};
 use crate::planner::check::Checked;
@@ -13,6 +14,7 @@ use crate::swarm::{
 use crate::text::command::Command;
 use crate::text::{Problem, clean};
 use crate::world::exposure::Exposure;
+use crate::world::rejections::Rejections;
 
 /// The way of a removed node's machine back into the swarm.
 pub const REJOIN: &str =
@@ -70,7 +72,9 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
                 }))
             }
             TaskFate::Stranded | TaskFate::MayStrand => {
+                let of_rejection = rejection_hint(input, task);
                 let hint = match task.fate {
+                    TaskFate::MayStrand if let Some(hint) = &of_rejection => hint,
                     _ if !of_member.is_empty() => &of_member,
                     TaskFate::Stranded if task.is_last => {
                         &format!("the service is down until this node {as_before} again, or another one accepts it")
@@ -92,6 +96,13 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
         }
     }
     found
+}
+
+/// Returns what lets the nodes that have rejected the service of a task accept it.
+fn rejection_hint(input: &Inputs<'_>, task: &TaskForecast) -> Option<String> {
+    let service = input.world.services.get(&task.service_id)?;
+    let rejections = Rejections::of(input.world, service).on_nodes_for(service);
+    Some(format!("first {}", remedy(input.facts, service, &rejections)?))
 }
 
 /// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.

@@ -15,6 +15,7 @@ use crate::text::{Hint, clean};
 use crate::time::Time;
 use crate::timeline::Timeline;
 use crate::world::World;
+use crate::world::rejections::Rejections;
 
 /// The largest number of new tasks that are placed to find out whether they fit.
 const PLACED: u64 = 1000;
@@ -164,8 +165,9 @@ pub(crate) fn place<'a>(
         loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay).is_none()
     };
     let names = NodeNames::new(world.nodes.values());
-    let mut open: Vec<String> =
-        nodes.iter().copied().filter(|node| fits(loads, node)).map(|node| names.of(node)).collect();
+    let rejections = Rejections::of(world, service);
+    let accepting = nodes.iter().copied().filter(|node| fits(loads, node) && !rejections.has(node));
+    let mut open: Vec<String> = accepting.map(|node| names.of(node)).collect();
     open.sort();
     let wanted = added.min(PLACED);
     for placed in 0..wanted {

@@ -14,6 +14,7 @@ use crate::swarm::{GroupKey, Node, NodeId, NodeLoads, OwnTasks, Service, Service
 use crate::text::{clean, join_names};
 use crate::world::World;
 use crate::world::exposure::Exposure;
+use crate::world::rejections::Rejections;
 
 pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId, labels: &NodeLabels) {
     let world = input.world;
@@ -107,6 +108,8 @@ fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
         others.swap_remove(at);
         let (fate, why) = if service.mode.is_job() {
             (TaskFate::MayStart, "the change does not wait for a job")
+        } else if Rejections::of(world, service).has(labelled) {
+            (TaskFate::MayStart, "this node has rejected its tasks before")
         } else if loads.always_fits(service, &others, &[labelled]) {
             (TaskFate::Starts, "")
         } else {

@@ -4,12 +4,13 @@ pub(super) mod labels;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::diagnosis::rejections;
 use crate::finding::{Code, Finding, Severity};
-use crate::history::landings;
+use crate::history::{landings, nodes_by_text};
 use crate::image::registry::FactQuery;
 use crate::plan::{
-    CandidateNode, Direction, NodeAction, NodeStep, Note, RollbackChoice, SpecEdit, Step, StepAction, StepKind,
-    TaskFate, TaskForecast, TaskImpact, at_most,
+    Direction, NodeAction, NodeStep, Note, RollbackChoice, SpecEdit, Step, StepAction, StepKind, TaskFate,
+    TaskForecast, TaskImpact, at_most,
 };
 use crate::planner::drain_forecast::queries;
 use crate::planner::goal::node::labels::label_node;
@@ -21,6 +22,7 @@ use crate::swarm::{
 };
 use crate::text::clean;
 use crate::text::hint::Hint;
+use crate::world::rejections::Rejections;
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
@@ -134,17 +136,27 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
     }
 }
 
-/// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
+/// Corrects the fate of a task whose successor may find no image: no node can pull it, and no other node is known to have it.
 pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut TaskForecast, node: &Node) {
-    let Some(service) = input.world.services.get(&task.service_id) else { return };
-    let own = input.node_name(node);
-    let has_image = |land: &CandidateNode| land.ran && land.node != own;
-    if task.fate == TaskFate::Moves
-        && draft.is_image_gone(input, service)
-        && !landings(input.world, &task.group, service, service.image()).iter().any(has_image)
+    let world = input.world;
+    let Some(service) = world.services.get(&task.service_id) else { return };
+    let rejected = Rejections::of(world, service);
+    draft.want_all(input, rejections::queries(world, input.facts, service, &rejected));
+    if task.fate != TaskFate::Moves {
+        return;
+    }
+    let (cause, places) = if draft.is_image_gone(input, service) {
+        ("its image cannot be pulled any more", landings(world, &task.group, service, service.image()))
+    } else if rejections::lacks_credentials(input.facts, &rejected) && world.running_tasks(&service.id).next().is_some()
     {
-        let why = "its image cannot be pulled any more, and no other node is known to have it".to_owned();
-        (task.fate, task.why) = (TaskFate::MayStrand, why);
+        // Docker keeps few ended tasks, so not every node's rejection is still listed.
+        ("its registry credentials do not work", nodes_by_text(world, &task.group, service, service.image()))
+    } else {
+        return;
+    };
+    let own = input.node_name(node);
+    if !places.iter().any(|place| place.ran && place.node != own) {
+        (task.fate, task.why) = (TaskFate::MayStrand, format!("{cause}, and no other node is known to have the image"));
     }
 }
 
@@ -202,7 +214,8 @@ fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
             let mut tasks = input.world.tasks(&service.id).iter();
             tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
         };
-        if starts && loads.refusal(&active, service, &service.editable_fields, OwnTasks::Stay).is_none() {
+        let fits = || loads.refusal(&active, service, &service.editable_fields, OwnTasks::Stay).is_none();
+        if starts && fits() && !Rejections::of(input.world, service).has(node) {
             names.push(clean(&service.name));
         }
     }
@@ -502,17 +515,18 @@ mod tests {
 
     #[test]
     fn unread_histories_are_asked_for_where_they_decide() {
-        let (web, limited) = (service("web", 1, |_| ()), service("limited", 1, |_| ()));
+        let [web, limited, single] = ["web", "limited", "single"].map(|name| service(name, 2, |_| ()));
         let job = service("job", 0, |one| one.mode = ServiceMode::GlobalJob);
-        let known = world(&[(web.clone(), &["a"]), (limited.clone(), &["a"]), (job.clone(), &[])]);
+        let known = world(&[(web.clone(), &["a", "b"]), (limited.clone(), &["a", "b"]), (single.clone(), &["a"])]);
         let mut fresh = world(&[]);
-        fresh.apply(Observation::Services(vec![web.clone(), limited.clone(), job.clone()]), sample::NOW);
-        let mut tasks = [&web, &limited].map(|service| known.tasks(&service.id)[0].clone()).to_vec();
-        tasks[1].restart_limit =
+        fresh
+            .apply(Observation::Services(vec![web.clone(), limited.clone(), single.clone(), job.clone()]), sample::NOW);
+        let mut tasks = [&limited, &web, &single].map(|service| known.tasks(&service.id)).concat();
+        tasks[0].restart_limit =
             Some(std::sync::Arc::new(RestartLimit { attempts: 3, window: std::time::Duration::ZERO }));
         fresh.apply(Observation::Running { of: None, tasks }, sample::NOW);
         let wants = planned(&fresh, &["a"], NodeAction::Drain).wants;
-        assert_eq!(wants, [&limited, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());
+        assert_eq!(wants, [&limited, &single, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());
     }
 
     /// Returns managers by name, each with whether it is reachable, and workers without.

@@ -1,0 +1,46 @@
+//! Warns if a step starts tasks that the scheduler may give to a node which has rejected such tasks before.
+//!
+//! The scheduler prefers the node with the fewest tasks of the service, and that is the one which rejects them.
+
+use crate::diagnosis::rejections::{queries, remedy};
+use crate::finding::{Code, Severity};
+use crate::image::registry::FactQuery;
+use crate::plan::{CredentialOrigin, Step};
+use crate::planner::check::Checked;
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{same, without_digest};
+use crate::swarm::ServiceMode;
+use crate::world::rejections::{Lack, Rejections};
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let (world, mut checked) = (input.world, Checked::default());
+    let starts_tasks = |step: &&Step| step.action.is_active() && step.effect.restarts + step.effect.starts > 0;
+    for step in
+        draft.steps.iter().filter(starts_tasks).filter(|step| step.image().is_some() || step.replicas().is_some())
+    {
+        let Some(service) = input.service(step) else { continue };
+        // A service in trouble has its diagnosis, and the step may be the repair. A global one is in trouble if a node rejects it.
+        if world.state(&service.id).is_trouble() || !matches!(service.mode, ServiceMode::Replicated(1..)) {
+            continue;
+        }
+        let target = draft.subject(service);
+        // A step that only adds the digest to a tag brings no other image.
+        let new_image = step.image().map(|image| image.to.image.as_str());
+        let image = new_image.filter(|image| without_digest(image) != service.image()).unwrap_or(service.image());
+        let may_repeat = same(image, service.image()) || !target.names.mounts.is_empty();
+        let has_choice = world.candidates(target).len() > 1 || target.constraints != service.constraints;
+        if may_repeat && has_choice && !world.knows_history(&service.id) {
+            checked.wants.push(FactQuery::Tasks(service.id.clone()));
+        }
+        let mut rejections = Rejections::of_target(world, target, image).on_nodes_for(target);
+        if step.image().is_some_and(|image| image.credentials == CredentialOrigin::Operator) {
+            rejections.0.retain(|rejection| rejection.lack != Lack::Image);
+        }
+        let Some(remedy) = remedy(input.facts, service, &rejections) else { continue };
+        checked.wants.extend(queries(world, input.facts, service, &rejections));
+        let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
+        let message = format!("new tasks may be rejected, as earlier ones were: {}", rejections.describe());
+        checked.findings.push(about(service, severity, Code::NodeRejects, message).hint(remedy.to_string()));
+    }
+    checked
+}
