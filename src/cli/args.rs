@@ -15,7 +15,7 @@ use pinnace_core::finding::Code;
 use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
 use pinnace_core::planner::GUESSES;
 use pinnace_core::swarm::Probe;
-use pinnace_core::swarm::logs::parse_seconds;
+use pinnace_core::text::duration::parse_seconds;
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted_path;
@@ -462,11 +462,12 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Check the pins and the running images of a group
+    /// Check pins, running images and labels
     #[command(after_help = help::CHECK)]
+    #[command(group = clap::ArgGroup::new("edit").args(["pin", "unpin", "pins", "stack_file"]).multiple(true).requires("group"))]
     Check {
-        /// Group or service to check
-        #[arg(required_unless_present = "explain", value_parser = not_blank)]
+        /// Group or service to check; default: the whole swarm
+        #[arg(value_parser = not_blank)]
         group: Option<String>,
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]

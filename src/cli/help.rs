@@ -147,6 +147,7 @@ Examples:
   pinnace pins shop --permanent          print what to change in it";
 pub(super) const CHECK: &str = "\
 Examples:
+  pinnace check                         check the whole swarm
   pinnace check shop
   pinnace check shop --pin api=2.9.0    check an edit before you plan it
   pinnace check --explain all";

@@ -175,9 +175,10 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
         Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,
         Verb::Check { explain: Some(code), json, .. } => check::explain(&cli.out, &code, json),
-        Verb::Check { group, edit, allow, json, .. } => {
-            Box::pin(check::run(cli, &group.unwrap_or_default(), &edit, &allow, json)).await
+        Verb::Check { group: Some(group), edit, allow, json, .. } => {
+            Box::pin(check::run(cli, &group, &edit, &allow, json)).await
         }
+        Verb::Check { group: None, allow, json, .. } => Box::pin(check::run_on_swarm(cli, &allow, json)).await,
         Verb::Plan { group, pin_args, plan: options, out, json } => {
             Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref(), json)).await
         }

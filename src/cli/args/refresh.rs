@@ -2,7 +2,7 @@
 
 use clap::ValueEnum;
 use pinnace_core::report::updates::Level;
-use pinnace_core::swarm::logs::parse_seconds;
+use pinnace_core::text::duration::parse_seconds;
 
 use super::{AckArgs, not_blank};
 

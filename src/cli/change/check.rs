@@ -1,15 +1,14 @@
-//! `pinnace check`: prints findings about a group's pins and what it runs.
+//! `pinnace check`: prints findings about the pins, images and labels of a group, or of the whole swarm.
 
 use pinnace_core::finding::{Code, Finding, Guess, Severity, gathered};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
-use pinnace_core::planner::{check, data_at_stake, ignored_labels};
+use pinnace_core::planner::{check, data_at_stake, label_findings};
 use pinnace_core::reference::ImageRef;
-use pinnace_core::refresh::holding_slips;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::counted;
-use pinnace_core::wire::v1::{CheckOutput, CodeEntry};
+use pinnace_core::wire::v1::{CheckOutput, CodeEntry, SwarmCheckOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_core::{pinning, pins};
 
@@ -47,6 +46,44 @@ pub async fn run(
     Ok(report(&session.out, &group, &checked, findings, allow, json))
 }
 
+/// Checks every group of the swarm as [`run`] checks one.
+pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let (mut world, mut facts) = (session.world().await?, session.facts());
+    let groups: Vec<GroupKey> = world.groups().map(|(group, _)| group.clone()).collect();
+    let (mut exit, mut checked, mut pinned) = (Exit::Done, Vec::new(), Vec::new());
+    for group in groups {
+        let text = session.pins_in_force(&mut world, &group).await?;
+        pinned.extend(pins::read(&text).pins.values().filter_map(|pin| ImageRef::parse(pin).ok()));
+        let unedited = EditedPinDoc { text, ..EditedPinDoc::default() };
+        let mut found = findings(&session, &mut world, &mut facts, &group, unedited).await?;
+        if apply_allowances(&mut found, allow) == Exit::Trouble {
+            exit = Exit::Trouble;
+        }
+        checked.push((group, gathered(found)));
+    }
+    warn_of_idle_rules(&session, &world, pinned);
+
+    let out = &session.out;
+    if json {
+        let groups = checked.iter().map(|(group, findings)| CheckOutput { group, findings, trust: &[] as &[Coverage] });
+        out.json(&SwarmCheckOutput { groups: groups.collect() });
+        return Ok(exit);
+    }
+    checked.retain(|(_, findings)| !findings.is_empty());
+    for (group, findings) in &checked {
+        out.say(&format!("{group}:"));
+        out.findings(findings);
+        out.line("");
+    }
+    let services = counted(world.services.len(), "service");
+    match checked.iter().map(|(_, findings)| findings.len()).sum() {
+        0 => out.success(&format!("{services} checked, no findings")),
+        count => out.say(&format!("{services} checked, {}", counted(count, "finding"))),
+    }
+    Ok(exit)
+}
+
 /// Returns the findings about a group's edited pins, about their plan, and about what runs.
 pub(super) async fn findings(
     session: &Session,
@@ -65,8 +102,7 @@ pub(super) async fn findings(
     findings.extend(remarks);
     findings.extend(check::running_image_checks::check(group, &pins::read(&before), world, facts));
     findings.extend(check::running_image_checks::unchecked(group, world, facts));
-    findings.extend(world.members(group).flat_map(|service| ignored_labels(service, Severity::Warning)));
-    findings.extend(world.members(group).flat_map(holding_slips));
+    findings.extend(world.members(group).flat_map(|service| label_findings(service, Severity::Warning, |_| true)));
     findings.extend(world.members(group).flat_map(|service| data_at_stake(world, service)));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
@@ -99,6 +135,24 @@ pub(super) fn report(
     allow: &[Code],
     json: bool,
 ) -> Exit {
+    let exit = apply_allowances(&mut findings, allow);
+    let findings = gathered(findings);
+    if json {
+        out.json(&CheckOutput { group, findings: &findings, trust: &checked.trust });
+        return exit;
+    }
+    if findings.is_empty() {
+        out.success(&format!("{group}: {} checked, no findings", checked.what));
+    }
+    out.findings(&findings);
+    for Coverage { repositories, images } in &checked.trust {
+        out.say(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
+    }
+    exit
+}
+
+/// Turns the allowed errors into warnings, and returns the exit code for the rest.
+fn apply_allowances(findings: &mut [Finding], allow: &[Code]) -> Exit {
     let mut exit = Exit::Done;
     // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
     for finding in
@@ -112,18 +166,6 @@ pub(super) fn report(
         } else {
             exit = Exit::Trouble;
         }
-    }
-    let findings = gathered(findings);
-    if json {
-        out.json(&CheckOutput { group, findings: &findings, trust: &checked.trust });
-        return exit;
-    }
-    if findings.is_empty() {
-        out.success(&format!("{group}: {} checked, no findings", checked.what));
-    }
-    out.findings(&findings);
-    for Coverage { repositories, images } in &checked.trust {
-        out.say(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
     }
     exit
 }

@@ -23,7 +23,8 @@ pub use conclusion::overrides::GUESSES;
 pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use freshness::moved;
 pub use goal::scale::forbids_scaling;
-pub use order::precautions::{forbids_canary, ignored_labels};
+use order::precautions::ignored_labels;
+pub use order::precautions::{forbids_canary, label_findings};
 
 use self::draft::Draft;
 use self::inputs::Inputs;

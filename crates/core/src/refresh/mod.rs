@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use self::remark::{Remark, RemarkKind};
 pub use self::units::goals;
 use self::units::units;
-pub use self::vetting::{holding_slips, objection, risks_data};
+pub use self::vetting::{objection, risks_data};
 use crate::history::RolledBack;
 use crate::image::registry::{Build, FactQuery, Facts, is_answered};
 use crate::plan::Plan;

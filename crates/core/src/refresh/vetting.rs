@@ -5,24 +5,12 @@ use crate::admission::{Acknowledgement, Consent, Need, plan_needs};
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::StepAction;
 use crate::planner::PlanDraft;
-use crate::report::updates::UpdateRule;
-use crate::swarm::{Service, member_of};
 use crate::text::command::{Command, Flag};
 use crate::text::hint::Hint;
 
 /// Returns whether a finding asks for a backup first. No option makes an update that nobody has chosen take that risk.
 pub fn risks_data(finding: &Finding) -> bool {
     [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
-}
-
-/// Reports the labels of a service that hold it because they are not understood.
-pub fn holding_slips(service: &Service) -> impl Iterator<Item = Finding> {
-    UpdateRule::of(service).mistakes.into_iter().map(|slip| {
-        let message = format!("{}, so a refresh holds the service", slip.why);
-        Finding::new(Severity::Warning, Code::LabelIgnored, member_of(service), message)
-            .on([service.name.clone()])
-            .hint(slip.hint)
-    })
 }
 
 /// Says why the plan of an update is not applied with this consent.

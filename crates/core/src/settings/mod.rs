@@ -386,10 +386,14 @@ fn swarm_id(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
 }
 
 fn seconds(entry: &TomlEntry<'_>, least: u32) -> Result<u32, ConfigWarning> {
-    let DeValue::Integer(number) = entry.value else {
-        return Err(entry.mistyped("a whole number"));
+    let value = match entry.value {
+        DeValue::Integer(number) => u32::from_str_radix(number.as_str(), number.radix()).ok(),
+        DeValue::String(text) => {
+            let unread = |hint| entry.warning(format!("`{}` is not a duration: {hint}", entry.key));
+            u32::try_from(crate::text::duration::parse_seconds(text).map_err(unread)?).ok()
+        }
+        _ => return Err(entry.mistyped("a whole number")),
     };
-    let value = u32::from_str_radix(number.as_str(), number.radix()).ok();
     value
         .filter(|value| (least..=LONGEST_SECONDS).contains(value))
         .ok_or_else(|| entry.warning(format!("`{}` should be from {least} to {LONGEST_SECONDS}", entry.key)))
@@ -410,7 +414,7 @@ mod tests {
         let (settings, warnings) = parse(
             "theme = 'day'\nkeymap = 'emacs'\nascii = true\nread_only = true\nsettle_seconds = 30\njournal = 'disk'\n\
          notify = 'desktop'\ntitle = false\nmouse = true\n\
-         stuck_seconds = 240\n[[cluster]]\nname = 'prod'\nhost = 'ssh://ops@mgr-1'\nprotected = true\n\
+         stuck_seconds = '4 minutes'\n[[cluster]]\nname = 'prod'\nhost = 'ssh://ops@mgr-1'\nprotected = true\n\
          [[cluster]]\nname = 'dr'\ncontext = 'dr-eu'\nread_only = true\n[[cluster]]\nname = 'lab'\n\
          [bases]\n'ghcr.io/acme/api' = 'debian:12'\n",
         );
@@ -463,6 +467,7 @@ mod tests {
             ("journal = 'disc'", "c:1:11: unknown journal `disc`\nhint: did you mean `disk`?"),
             ("ascii = 1", "c:1:9: `ascii` should be true or false, not a whole number"),
             ("settle_seconds = -1", "c:1:18: `settle_seconds` should be from 0 to 3600"),
+            ("stuck_seconds = '2h'", "c:1:17: `stuck_seconds` should be from 1 to 3600"),
             ("stuck_seconds = 0", "c:1:17: `stuck_seconds` should be from 1 to 3600"),
             ("stuck_seconds = 3601", "c:1:17: `stuck_seconds` should be from 1 to 3600"),
             ("settle_seconds = 1.5", "c:1:18: `settle_seconds` should be a whole number, not a decimal number"),

@@ -15,6 +15,7 @@ mod health_check;
 mod health_state;
 pub mod host_names;
 pub mod id;
+pub mod label_mistakes;
 pub mod logs;
 pub(crate) mod manager_votes;
 pub(crate) mod members;

@@ -55,7 +55,7 @@ pub struct SpecNames {
     pub aliases: HostNames,
     /// The hosts that its variables and arguments may name.
     pub hosts: HostNames,
-    /// The labels of the container that look like safety labels, with their values.
+    /// The labels of the container that are meant for pinnace, with their values.
     pub safety_labels: BTreeMap<String, String>,
 }
 

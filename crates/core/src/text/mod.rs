@@ -1,6 +1,7 @@
 //! Text that comes from outside, and text that is written for people.
 
 pub mod command;
+pub mod duration;
 pub mod fuzzy;
 pub(crate) mod grouping;
 pub mod hash;

@@ -27,7 +27,9 @@ pub use releases::{
     KeptRelease, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
 };
 use serde::{Deserialize, Serialize};
-pub use tools::{CheckOutput, CodeEntry, ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput};
+pub use tools::{
+    CheckOutput, CodeEntry, ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput, SwarmCheckOutput,
+};
 pub use wait::{VerifiedSite, WaitFailure, WaitOutput};
 
 pub use crate::change::ChangeRecord;

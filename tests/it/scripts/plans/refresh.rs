@@ -156,6 +156,8 @@ async fn labels_hold_limit_and_delay() {
         ("'pinnace.update' = 'hold'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hold` allows no update"),
         ("'pinnace.update' = 'hodl'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hodl` is not understood"),
         ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: in s_b, the label `pinnace.updte` is not understood"),
+        ("'pinnace.hold' = 'true'", "00", "held s_a s_b: in s_b, the label `pinnace.hold` is not understood"),
+        ("'pinnace.min-age' = '1 week'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 7d"),
         ("'pinnace.update' = 'patch'", "22", "held s_a s_b: 1.1.3 is beyond the label `pinnace.update=patch`"),
         ("'pinnace.min-age' = '3d'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 3d"),
         ("'pinnace.min-age' = '20d'", "00", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 20d"),
@@ -181,6 +183,48 @@ async fn a_label_also_holds_in_apply_and_its_slip_is_in_check() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_unknown_label_holds_despite_any_consent_and_every_report_names_it() {
+    let on_container = "spec.TaskTemplate.ContainerSpec.Labels = { Pinnace_Refresh = 'off' }";
+    let fleet = Fleet::new().app("a", "").app("b", "").app("c", "").service("s_a", "a", on_container);
+    let fleet = fleet.service("t_b", "b", "labels = { 'pinnace.probes' = 'x' }").service("u_c", "c", "");
+    let lone = format!(
+        "[[service]]\nname = 'lone'\nimage = '{HUB}/c:1.0.1'\npinned = true\nlabels = {{ 'pinnace.x' = '' }}\n"
+    );
+    let swarm = Swarm::of(&fleet.clone().with(&lone).text);
+    let operator = swarm.at("node-1");
+    for verb in [&["outdated"][..], &["check"], &["refresh", "--ack"]] {
+        let said = operator.run(verb).await.exit(0);
+        for label in ["`Pinnace_Refresh`", "`pinnace.probes`", "`pinnace.x`", "did you mean `pinnace.update`?"] {
+            says(&said, label);
+        }
+    }
+    assert_eq!(fleet.patches(&swarm).await, "001");
+    insta::assert_snapshot!(operator.run(&["check"]).await.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bare_check_has_the_findings_of_every_group_and_the_worst_exit_code() {
+    let fleet = Fleet::new().app("a", "").app("b", "").service("s_a", "a", "").service("t_b", "b", "");
+    let operator = Swarm::of(&fleet.text).at("node-1");
+    operator.run(&["apply", "s_a", "--pin", "1.0.1"]).await.exit(0);
+    // The pinned image is not signed.
+    let config = operator.home().join("trust.toml");
+    std::fs::write(&config, format!("[[trust]]\nrepositories = ['{HUB}/a']\nkey = 'k'\n")).unwrap();
+    let config = format!("--config={}", config.display());
+    let check = async |group: &[&str]| operator.run(&[&["check", "--json", &config], group].concat()).await;
+    let (each, whole) = ([check(&["s"]).await, check(&["t"]).await], check(&[]).await);
+    assert_eq!([each[0].code, each[1].code, whole.code], [Some(1), Some(0), Some(1)], "{each:?}");
+    for (at, one) in each.iter().enumerate() {
+        for member in ["group", "findings"] {
+            assert_eq!(whole.json()["groups"][at][member], one.json()[member]);
+        }
+    }
+    for edit in [["--pin", "a=1.0.1"], ["--unpin", "a"], ["--pins", "p.toml"], ["--stack-file", "s.yml"]] {
+        says(&operator.run(&[&["check"], &edit[..]].concat()).await.exit(2), "GROUP");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn what_cannot_be_judged_or_pulled_is_listed_and_blocks_nothing() {
     let hollow = format!(
         "[[tag]]\nref = '{HUB}/hollow:part'\nof = '{HUB}/hollow:1.0.1'\nplatform = 'linux/amd64'\n[[gone]]\nref = '{HUB}/hollow:part'\n"
@@ -200,7 +244,7 @@ async fn what_cannot_be_judged_or_pulled_is_listed_and_blocks_nothing() {
 #[tokio::test(start_paused = true)]
 async fn an_update_with_a_warning_waits_for_the_consent_that_its_remark_names() {
     let fleet = Fleet::new().app("a", "").app("b", "");
-    let fleet = fleet.service("s_a", "a", "labels = { 'pinnace.probes' = 'x' }").service("s_b", "b", "");
+    let fleet = fleet.service("s_a", "a", "labels = { 'pinnace.data' = 'x' }").service("s_b", "b", "");
     let swarm = Swarm::of(&fleet.text);
     let operator = swarm.at("node-1");
     says(&operator.run(&["refresh"]).await.exit(0), "`--ack=label-ignored:s_a` accepts that");

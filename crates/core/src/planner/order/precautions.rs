@@ -4,8 +4,9 @@ use crate::finding::{Code, Finding, Severity};
 use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, SpecImage, Step, StepAction};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
-use crate::swarm::safety_labels::{self, PROBE_LABEL};
-use crate::swarm::{Database, HealthCheck, MemberRole, NodeId, Probe, Service, TaskState, admits, candidates};
+use crate::swarm::label_mistakes::{LabelMistake, mistakes};
+use crate::swarm::safety_labels::PROBE_LABEL;
+use crate::swarm::{Database, HealthCheck, NodeId, Probe, Service, TaskState, admits, candidates};
 use crate::text::plural;
 use crate::timeline::Workload;
 
@@ -31,9 +32,21 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
     })
 }
 
-pub fn ignored_labels(service: &Service, severity: Severity) -> impl Iterator<Item = Finding> {
-    let mistakes = safety_labels::mistakes(service).into_iter().chain(MemberRole::mistake(service));
-    mistakes.map(move |mistake| about(service, severity, Code::LabelIgnored, mistake.why).hint(mistake.hint))
+/// Reports the mistakes in a service's labels that `is_chosen` selects.
+pub fn label_findings(
+    service: &Service,
+    severity: Severity,
+    is_chosen: fn(&LabelMistake) -> bool,
+) -> impl Iterator<Item = Finding> {
+    mistakes(service).into_iter().filter(is_chosen).map(move |LabelMistake { problem, holds_updates, .. }| {
+        let effect = if holds_updates { ", so a refresh holds the service" } else { "" };
+        about(service, severity, Code::LabelIgnored, format!("{}{effect}", problem.why)).hint(problem.hint)
+    })
+}
+
+/// Reports the labels that were meant to guard a change of a service, and do not.
+pub(crate) fn ignored_labels(service: &Service, severity: Severity) -> impl Iterator<Item = Finding> {
+    label_findings(service, severity, |mistake| mistake.warns_in_plans)
 }
 
 pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {

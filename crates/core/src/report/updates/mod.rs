@@ -358,7 +358,10 @@ impl Outdated {
         let risky = self.offers.iter().find(|offer| offer.changes_data);
         all.extend(risky.map(|offer| format!("{} changes the format of the data", offer.tag)));
         all.extend((self.base_is_old == Some(true)).then(|| OLD_BASE.to_owned()));
-        all.extend(self.rule.hold().filter(|_| !self.offers.is_empty()).map(|hold| hold.why));
+        if self.rule.mistakes.is_empty() {
+            all.extend(self.rule.hold().filter(|_| !self.offers.is_empty()).map(|hold| hold.why));
+        }
+        all.extend(self.rule.mistakes.iter().map(|mistake| format!("{}; {}", mistake.why, mistake.hint)));
         all.extend(self.restraint(Level::Minor));
         all.extend_from_slice(&self.offer_notes);
         all.extend_from_slice(&self.notes);

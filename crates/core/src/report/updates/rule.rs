@@ -1,15 +1,14 @@
-//! What the labels of a service allow an update that nobody has chosen. A slip in one holds the service.
+//! What the labels of a service allow an update that nobody has chosen. A label that is not understood holds the service.
 
 use std::time::Duration;
 
 use super::Level;
 use crate::swarm::Service;
-use crate::swarm::logs::parse_seconds;
-use crate::swarm::safety_labels::{MIN_AGE_LABEL, UPDATE_LABEL, slips};
-use crate::text::clean;
+use crate::swarm::label_mistakes::mistakes;
+use crate::swarm::safety_labels::{HOLD, MIN_AGE_LABEL, UPDATE_LABEL};
+use crate::text::duration;
 use crate::text::problem::Problem;
 
-const HOLD: &str = "hold";
 const LEVELS: [Level; 3] = [Level::Digest, Level::Patch, Level::Minor];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,33 +17,22 @@ pub struct UpdateRule {
     is_on_hold: bool,
     pub(crate) most: Option<Level>,
     pub(crate) min_age: Option<Duration>,
-    pub mistakes: Vec<Problem>,
+    /// The labels that are not understood.
+    pub(super) mistakes: Vec<Problem>,
 }
 
 impl UpdateRule {
     pub fn of(service: &Service) -> Self {
-        let mistakes = slips(service, "is not understood", |label| [UPDATE_LABEL, MIN_AGE_LABEL].contains(&label));
-        let mut rule = Self { mistakes, ..Self::default() };
-        let wrong = |label: &str, value: &str, hint: &str| {
-            Problem::new(clean(&format!("the label `{label}={value:.40}` is not understood")), hint)
+        let has_limit = |word: &str| {
+            service.safety_label(UPDATE_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(word))
         };
-
-        if let Some(value) = service.safety_label(UPDATE_LABEL).map(str::trim) {
-            rule.is_on_hold = value.eq_ignore_ascii_case(HOLD);
-            rule.most = LEVELS.into_iter().find(|level| value.eq_ignore_ascii_case(level.label()));
-            if !rule.is_on_hold && rule.most.is_none() {
-                rule.mistakes.push(wrong(UPDATE_LABEL, value, "write `hold`, `digest`, `patch` or `minor`"));
-            }
+        let holding = mistakes(service).into_iter().filter(|mistake| mistake.holds_updates);
+        Self {
+            is_on_hold: has_limit(HOLD),
+            most: LEVELS.into_iter().find(|level| has_limit(level.label())),
+            min_age: service.safety_label(MIN_AGE_LABEL).and_then(|value| duration::read(value).ok()),
+            mistakes: holding.map(|mistake| mistake.problem).collect(),
         }
-        if let Some(value) = service.safety_label(MIN_AGE_LABEL).map(str::trim) {
-            // A bare number would be seconds, and is meant as days.
-            let has_unit = value.ends_with(|letter: char| letter.is_ascii_alphabetic());
-            rule.min_age = parse_seconds(value).ok().filter(|_| has_unit).map(Duration::from_secs);
-            if rule.min_age.is_none() {
-                rule.mistakes.push(wrong(MIN_AGE_LABEL, value, "write a time with its unit, such as `3d` or `12h`"));
-            }
-        }
-        rule
     }
 
     /// Returns the rule for services that move together.
@@ -84,7 +72,11 @@ mod tests {
             ("pinnace.min-age", "3d", false, None, Some(72)),
             ("pinnace.minAge", "1d12h", false, None, Some(36)),
             ("pinnace.min-age", "3", true, None, None),
-            ("pinnace.min-age", "3 weeks", true, None, None),
+            ("pinnace.min-age", "3 weeks", false, None, Some(504)),
+            ("pinnace.min-age", "1 month", true, None, None),
+            ("pinnace.refresh", "hold", true, None, None),
+            ("pinnace.prob", "tcp://:80", true, None, None),
+            ("pinnace.probe", "tcp://:80", false, None, None),
             ("pinnace.min-ag", "3d", true, None, None),
             ("com.example.update", "hold", false, None, None),
         ] {

@@ -9,5 +9,5 @@ mod styled_text;
 pub use entry::{LogEntry, LogGap, LogNews, LogOrigin, LoggedTask};
 pub use reorder::{ReorderBuffer, WINDOW, is_late};
 pub use search::find;
-pub use since::{parse_seconds, parse_since};
+pub use since::parse_since;
 pub use styled_text::{LONGEST_LINE, StyledText, TextStyle, Tint};

@@ -1,5 +1,6 @@
 //! The start of a log as people type it.
 
+use crate::text::duration;
 use crate::time::Time;
 
 /// Parses a duration before `now` (`2h30m`, `12m ago`), a time of day (`03:10`), a date with or without one
@@ -11,17 +12,17 @@ use crate::time::Time;
 pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
     let text = text.trim();
     let (local, offset) = text.strip_suffix("UTC").map_or((text, offset), |rest| (rest.trim_end(), 0));
-    let found = ago(text.trim_end_matches("ago")).map(|ago| Time(now.0.saturating_sub(ago)));
-    found
+    let ago = duration::read(text.trim_end_matches("ago"));
+    ago.ok()
+        .map(|ago| now.before(ago))
         .or_else(|| epoch(text))
         .or_else(|| time_of_day(local, now, offset))
         .or_else(|| Time::parse(text))
         .or_else(|| date(local, offset))
         .or_else(|| last_date(local, now, offset))
         .ok_or_else(|| {
-            format!(
-                "`{text}` is not a time: use a duration (`5m`, `2h30m`), a time of day (`03:10`) or a date (`2026-12-26`)"
-            )
+            let usual = "use a duration (`5m`, `2h30m`), a time of day (`03:10`) or a date (`2026-12-26`)";
+            format!("`{text}` is not a time: {}", ago.err().map_or(usual, |error| error.hint(usual)))
         })
 }
 
@@ -49,39 +50,6 @@ fn scaled(number: &str, by: i64) -> Option<i64> {
     let whole = whole.parse::<i64>().ok().filter(|_| is_digits(whole) && is_digits(fraction))?;
     let billionths: i64 = format!("{fraction:0<9}").get(..9)?.parse().ok()?;
     whole.checked_mul(by)?.checked_add(billionths * by / 1_000_000_000)
-}
-
-/// Reads seconds, or a duration such as `2h30m`; returns the seconds.
-///
-/// # Errors
-/// What is allowed.
-pub fn parse_seconds(text: &str) -> Result<u64, String> {
-    text.trim()
-        .parse()
-        .ok()
-        .or_else(|| u64::try_from(ago(text)?).ok().map(|millis| millis.div_ceil(1000)))
-        .ok_or_else(|| "use seconds, or a duration such as `90s`, `5m` or `1h30m`".to_owned())
-}
-
-/// Returns a duration such as `2h30m`, `1.5h` or `2 min` in milliseconds.
-fn ago(text: &str) -> Option<i64> {
-    let (mut sum, mut rest) = (0_i64, text.trim());
-    while !rest.is_empty() {
-        let (number, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && c != '.')?);
-        let after = after.trim_start();
-        let (unit, after) = after.split_at(after.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(after.len()));
-        let unit = match unit {
-            "ms" => 1,
-            "s" => 1000,
-            "m" | "min" => 60_000,
-            "h" => 3_600_000,
-            "d" => 86_400_000,
-            _ => return None,
-        };
-        sum = sum.checked_add(scaled(number, unit)?)?;
-        rest = after.trim_start();
-    }
-    (!text.trim().is_empty()).then_some(sum)
 }
 
 fn time_of_day(text: &str, now: Time, offset: i32) -> Option<Time> {
@@ -116,6 +84,7 @@ mod tests {
             (" 2h30m ", 0, "2026-11-20T00:42:00Z"),
             ("90s", 0, "2026-11-20T03:10:30Z"),
             ("1d", 0, "2026-11-19T03:12:00Z"),
+            ("2 days ago", 0, "2026-11-18T03:12:00Z"),
             ("03:10", 0, "2026-11-20T03:10:00Z"),
             ("3:10:30", 0, "2026-11-20T03:10:30Z"),
             ("03:13", 0, "2026-11-19T03:13:00Z"),

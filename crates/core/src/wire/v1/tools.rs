@@ -15,6 +15,12 @@ pub struct CheckOutput<'a, Group, Trust> {
     pub trust: &'a [Trust],
 }
 
+/// The findings about each group of a swarm.
+#[derive(Clone, Debug, Serialize)]
+pub struct SwarmCheckOutput<'a, Group, Trust> {
+    pub groups: Vec<CheckOutput<'a, Group, Trust>>,
+}
+
 /// The explanation of a finding.
 #[derive(Clone, Debug, Serialize)]
 pub struct CodeEntry {

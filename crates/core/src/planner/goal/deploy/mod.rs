@@ -27,7 +27,8 @@ use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::scale::scale;
 use crate::planner::object_steps::object_step;
 use crate::planner::order::precautions::probe;
-use crate::planner::{Draft, Inputs, about, ignored_labels};
+use crate::planner::{Draft, Inputs, about, ignored_labels, label_findings};
+use crate::swarm::label_mistakes::LabelMistake;
 use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::command::Command;
 use crate::text::{clean, quoted};
@@ -53,6 +54,11 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         }
         if input.options.left_out.contains(name) {
             continue;
+        }
+        if input.deploys_file() {
+            // These labels only concern a refresh, so they do not stop a deploy.
+            let only_holds = |mistake: &LabelMistake| mistake.holds_updates && !mistake.warns_in_plans;
+            draft.findings.extend(label_findings(&proposed.after, Severity::Info, only_holds));
         }
         let workload = jobs::workload(input, draft, &proposed.after);
         workloads.insert(name, workload);

@@ -51,7 +51,7 @@ impl Default for Access {
 
 impl Access {
     /// Reads the value of [`PATRONI_LABEL`]; `None` for `off`.
-    fn read(label: &str) -> Result<Option<Self>, String> {
+    pub(crate) fn read(label: &str) -> Result<Option<Self>, String> {
         let mut access = Self::default();
         for word in label.split(',').map(str::trim).filter(|word| !word.is_empty()) {
             let (key, value) = word.split_once('=').map_or((word, ""), |(key, value)| (key.trim(), value.trim()));

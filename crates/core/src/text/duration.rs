@@ -1,0 +1,112 @@
+//! Durations as people write them in labels, flags and settings: `90s`, `1h30m`, `3 days`, `1w`.
+
+use std::time::Duration;
+
+use jiff::{Span, SpanRelativeTo};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DurationError {
+    /// `M` means months in some tools, and minutes in others.
+    CapitalM,
+    MonthsOrYears,
+    Unreadable,
+}
+
+impl DurationError {
+    /// Says what to write instead; `usual` is the advice for a text that is no duration at all.
+    pub(crate) fn hint(self, usual: &'static str) -> &'static str {
+        match self {
+            Self::CapitalM => "a capital M could mean minutes or months; write `min`, or days such as `30d`",
+            Self::MonthsOrYears => "months and years differ in length; write days or weeks, such as `30d`",
+            Self::Unreadable => usual,
+        }
+    }
+}
+
+/// Reads numbers with units, or ISO 8601 (`PT90S`). A day has 24 hours.
+///
+/// jiff knows the units. It reads one term at a time, because it would refuse `1.5d` and `30m1h`, and take `03:10:00` for a duration.
+pub(crate) fn read(text: &str) -> Result<Duration, DurationError> {
+    let mut rest = text.trim();
+    if rest.starts_with('P') {
+        return length_of(rest);
+    }
+    let mut sum = Duration::ZERO;
+    loop {
+        let (number, after) = split_while(rest, |c| c.is_ascii_digit() || c == '.');
+        let (unit, after) = split_while(after.trim_start(), char::is_alphabetic);
+        if unit == "M" {
+            return Err(DurationError::CapitalM);
+        }
+        let unit = length_of(&format!("1{}", unit.to_lowercase()))?;
+        let term =
+            number.parse().ok().and_then(|count: f64| Duration::try_from_secs_f64(count * unit.as_secs_f64()).ok());
+        sum = term.and_then(|term| sum.checked_add(term)).ok_or(DurationError::Unreadable)?;
+        if after.is_empty() {
+            return Ok(sum);
+        }
+        rest = after.trim_start_matches([',', ' ', '\t']).trim_start_matches("and ");
+    }
+}
+
+/// Reads a duration, or a bare number of seconds. The result is rounded up to whole seconds.
+///
+/// # Errors
+/// What to write instead.
+pub fn parse_seconds(text: &str) -> Result<u64, String> {
+    const USUAL: &str = "use seconds, or a duration such as `90s`, `5m` or `1h30m`";
+    if let Ok(seconds) = text.trim().parse() {
+        return Ok(seconds);
+    }
+    let duration = read(text).map_err(|error| error.hint(USUAL))?;
+    Ok(duration.as_secs() + u64::from(duration.subsec_millis() > 0))
+}
+
+fn split_while(text: &str, belongs: impl Fn(char) -> bool) -> (&str, &str) {
+    text.split_at(text.find(|c| !belongs(c)).unwrap_or(text.len()))
+}
+
+fn length_of(text: &str) -> Result<Duration, DurationError> {
+    let span: Span = text.parse().map_err(|_| DurationError::Unreadable)?;
+    let length = span.to_duration(SpanRelativeTo::days_are_24_hours()).map_err(|_| DurationError::MonthsOrYears)?;
+    Ok(length.unsigned_abs())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_usual_spellings_are_read() {
+        const DAY: u64 = 86_400;
+        for (texts, seconds) in [
+            (&["3d", "3 days", "3days", " 3 Days ", "3D", "72h", "72 hrs", "P3D", "2 days, 24 hours"][..], 3 * DAY),
+            (&["1w", "1 week", "1wk", "7d", "P1W"], 7 * DAY),
+            (&["1.5d", "1d12h", "12h1d", "1 day and 12 hours", "0.5d 24h"], 36 * 3600),
+            (&["90", "90s", "90 seconds", "1m30s", "1.5 min", "1 minute 30 sec", "PT90S", "89500ms"], 90),
+            (&["1.1h", "66m"], 3960),
+            (&["0", "0s"], 0),
+        ] {
+            for text in texts {
+                assert_eq!(parse_seconds(text), Ok(seconds), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn what_is_ambiguous_is_refused() {
+        for (texts, error) in [
+            (&["1M"][..], DurationError::CapitalM),
+            (&["1 month", "1mo", "1y", "P1M"], DurationError::MonthsOrYears),
+            (
+                &["", "3", "d", "1h30", "3:10", "03:10:00", "1,500s", "-5m", "5m ago", "5x", "1..2s"],
+                DurationError::Unreadable,
+            ),
+            (&["99999999999999999999d"], DurationError::Unreadable),
+        ] {
+            for text in texts {
+                assert_eq!(read(text), Err(error), "{text}");
+            }
+        }
+    }
+}
