@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::docker::client::is_older;
 use crate::docker::spec_parts::{CONFIGS, ENVIRONMENT, NETWORKS, SECRETS};
 
-/// What the engine fills in: in which objects, which member, and its value. It writes these words in lower case.
+/// What the engine fills in: in which objects, which member, and its value.
 const DEFAULTS: [(&str, &str, &str); 11] = [
     ("/TaskTemplate", "Runtime", "container"),
     ("/TaskTemplate/ContainerSpec", "Isolation", "default"),
@@ -20,6 +20,10 @@ const DEFAULTS: [(&str, &str, &str); 11] = [
     ("/EndpointSpec/Ports", "Protocol", "tcp"),
     ("/EndpointSpec/Ports", "PublishMode", "ingress"),
 ];
+
+/// The members in which the engine accepts any word. It knows these words in upper and lower case, and takes the default for the rest.
+const LENIENT: [(&str, &[&str]); 3] =
+    [("Isolation", &["process", "hyperv"]), ("Protocol", &["udp", "sctp"]), ("PublishMode", &["host"])];
 
 /// What the engine drops silently, each with the API version from which it is kept, if there is one.
 const DROPPED: [(&str, &str, Option<&str>); 7] = [
@@ -80,8 +84,12 @@ fn fill_in(spec: &mut Value) {
     fill(spec, "", "EndpointSpec", &json!({}));
     for (path, member, default) in DEFAULTS {
         for object in objects(spec, path) {
-            object[member] =
-                object[member].as_str().filter(|word| !word.is_empty()).unwrap_or(default).to_lowercase().into();
+            let word = object[member].as_str().filter(|word| !word.is_empty()).unwrap_or(default);
+            let stored = match LENIENT.iter().find(|(lenient, _)| *lenient == member) {
+                Some((_, known)) => known.iter().find(|known| known.eq_ignore_ascii_case(word)).unwrap_or(&default),
+                None => word,
+            };
+            object[member] = stored.to_owned().into();
         }
     }
     fill(spec, "/TaskTemplate/RestartPolicy", "MaxAttempts", &json!(0));

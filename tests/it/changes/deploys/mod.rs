@@ -2,6 +2,7 @@
 
 mod every_key;
 mod jobs;
+mod refusals;
 mod releases;
 
 use std::collections::{BTreeMap, BTreeSet};

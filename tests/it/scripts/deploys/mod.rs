@@ -11,6 +11,7 @@ mod order;
 mod ordinary;
 mod pace;
 mod periodic;
+mod refusals;
 mod releases;
 mod retries;
 mod rotation;

@@ -29,6 +29,7 @@ use serde_json::{Value, json};
 pub use stack_client::{Rotate, StackCommand, StackError, StackWrites};
 pub use stack_input::StackInput;
 
+use self::refusals::Networks;
 use super::client::Docker;
 use super::error::DockerError;
 use super::json_decoder;
@@ -52,13 +53,18 @@ impl Docker {
             sends_logins: command.with_registry_auth,
             ..Proposal::default()
         };
+        let (api, mut networks) = (self.api().await?, Networks::of(self).await?);
         for (&(resource, ref name), spec) in &writes.resources {
             let found = self.resource(resource, name).await?;
             let Some(found) =
                 found.filter(|found| resource != Resource::Network || found["Labels"][STACK] == *command.stack)
             else {
                 proposal.resources.push((name.clone(), ObjectStep::Create { resource }));
-                proposal.refusals.extend(refusals::of_resource(resource, spec).map(|refusal| (name.clone(), refusal)));
+                let refusals = match resource {
+                    Resource::Network => networks.create(spec, &api),
+                    Resource::Secret | Resource::Config => Vec::from_iter(refusals::of_resource(resource, spec)),
+                };
+                proposal.refusals.extend(refusals.into_iter().map(|refusal| (name.clone(), refusal)));
                 continue;
             };
             match resource {
@@ -77,12 +83,10 @@ impl Docker {
         }
         self.held().resources.clone_from(&writes.resources);
 
-        let has_ingress =
-            writes.services.values().any(|(spec, _)| refusals::uses_mesh(spec)) && self.has_ingress().await?;
         for (name, (posted, login)) in &writes.services {
             let now = self.service_named(name).await?;
             let mut spec = posted.clone();
-            as_stored(&mut spec, &self.api().await?);
+            as_stored(&mut spec, &api);
             self.resolve_ids(&mut spec).await?;
             let member = name.get(command.stack.len() + 1..).unwrap_or_default();
 
@@ -97,7 +101,7 @@ impl Docker {
                 self.force_if_needed(&mut spec, now).await?;
             }
             let emptied = command.input.emptied(member, now.as_ref().map_or(&Value::Null, |now| &now.spec), &spec);
-            proposal.refusals.extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.clone(), refusal)));
+            proposal.refusals.extend(refusals::of_service(&spec, now.as_ref(), &networks));
             let login = login.clone().filter(has_credentials);
             proposal.services.push(ProposedService {
                 names_replicas: posted.pointer(REPLICAS).is_some(),
@@ -172,7 +176,9 @@ impl Docker {
         if constraints != now.service.constraints {
             set(&mut spec, CONSTRAINTS, (!constraints.is_empty()).then(|| json!(constraints)));
         }
-        Ok(Proposal { services: vec![self.propose(Some(&now), spec)?], ..Proposal::default() })
+        // A hotfix changes neither ports nor networks.
+        let refusals = refusals::of_service(&spec, Some(&now), &Networks::default());
+        Ok(Proposal { services: vec![self.propose(Some(&now), spec)?], refusals, ..Proposal::default() })
     }
 
     fn propose(&self, now: Option<&ServiceRevision>, mut spec: Value) -> Result<ProposedService, DockerError> {

@@ -31,11 +31,6 @@ impl Docker {
         Ok(found.filter(|found| found.get("Spec").unwrap_or(found)["Name"] == name))
     }
 
-    pub(super) async fn has_ingress(&self) -> Result<bool, DockerError> {
-        let networks: Vec<Value> = self.get("reading the networks", "/networks").await?;
-        Ok(networks.iter().any(|network| network["Ingress"] == true))
-    }
-
     pub(crate) async fn service_named(&self, name: &str) -> Result<Option<ServiceRevision>, DockerError> {
         Ok(if_found(self.get_for_update(&name.into()).await)?.filter(|found| found.service.name == name))
     }

@@ -34,8 +34,7 @@ impl Docker {
         let mut proposal = Proposal { files: vec![format!("release {}", choice.number)], ..Proposal::default() };
         let mut renewal = Renewal::new(self, &releases);
         let mut unknown_parts = choice.without.clone();
-        let has_ingress =
-            content.services.iter().any(|service| refusals::uses_mesh(&service.spec)) && self.has_ingress().await?;
+        let networks = refusals::Networks::of(self).await?;
         for (stored, outline) in content.services.iter().zip(content.outline(None)) {
             let name = stored.name();
             let now = self.service_named(name).await?;
@@ -55,9 +54,7 @@ impl Docker {
             unknown_parts.retain(|part| !used.contains(&part));
             renewal.renew_ids(&mut spec, now.as_ref()).await?;
             self.fit_to_tasks(&mut spec, now.as_ref()).await?;
-            proposal
-                .refusals
-                .extend(refusals::of_service(&spec, has_ingress).map(|refusal| (name.to_owned(), refusal)));
+            proposal.refusals.extend(refusals::of_service(&spec, now.as_ref(), &networks));
             proposal.services.push(self.propose(now.as_ref(), spec)?);
             self.held().logins.remove(name);
         }

@@ -1,12 +1,24 @@
 //! The networks, secrets and configs of a deploy, and the rules for what cannot be read beforehand.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{Proposal, Resource, ServiceFate, Step, StepAction, StepKind};
+use crate::plan::{Proposal, ProposedService, Resource, ServiceFate, Step, StepAction, StepKind};
 use crate::planner::{Draft, Inputs};
 use crate::text::{clean, join_names};
 
 /// The most that a finding names.
 const NAMED: usize = 4;
+
+/// The engine refuses a new service whose name differs from another one's only in upper and lower case.
+fn name_clash(input: &Inputs<'_>, proposal: &Proposal, proposed: &ProposedService) -> Option<Finding> {
+    let ServiceFate::Created(_) = proposed.fate else { return None };
+    let name = &proposed.after.name;
+    let kept = input.world.services.values().filter(|service| !proposal.removed.contains(&service.id));
+    let in_file = proposal.services.iter().map(|other| &other.after);
+    let mut others = kept.chain(in_file.filter(|other| !input.options.left_out.contains(&other.name)));
+    let other = others.find(|other| other.name != *name && other.name.eq_ignore_ascii_case(name))?;
+    let message = format!("Docker ignores the case of names, so this name is the same as {}", clean(&other.name));
+    Some(Finding::new(Severity::Error, Code::EngineRefuses, clean(name), message).hint("rename one of the services"))
+}
 
 pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     for (name, object) in &proposal.resources {
@@ -16,6 +28,8 @@ pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal
         let finding = Finding::new(Severity::Error, Code::EngineRefuses, clean(name), clean(&refusal.why));
         draft.findings.push(finding.hint(refusal.hint.clone()));
     }
+    let deployed = proposal.services.iter().filter(|proposed| !input.options.left_out.contains(&proposed.after.name));
+    draft.findings.extend(deployed.filter_map(|proposed| name_clash(input, proposal, proposed)));
 
     let mut inform = |code, message: String| draft.findings.push(input.finding(Severity::Info, code, clean(&message)));
     if !proposal.rotation.compared.is_empty() {
