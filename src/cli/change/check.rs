@@ -3,7 +3,7 @@
 use pinnace_core::finding::{Code, Finding, Guess, Severity, gathered};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
-use pinnace_core::planner::{check, data_at_stake, label_findings};
+use pinnace_core::planner::{check, data_at_stake, data_queries, label_findings};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
@@ -103,7 +103,10 @@ pub(super) async fn findings(
     findings.extend(check::running_image_checks::check(group, &pins::read(&before), world, facts));
     findings.extend(check::running_image_checks::unchecked(group, world, facts));
     findings.extend(world.members(group).flat_map(|service| label_findings(service, Severity::Warning, |_| true)));
-    findings.extend(world.members(group).flat_map(|service| data_at_stake(world, service)));
+    let volumes =
+        |facts: &Facts| world.members(group).flat_map(|service| data_queries(world, facts, service)).collect();
+    session.cluster.learn_all(facts, volumes).await;
+    findings.extend(world.members(group).flat_map(|service| data_at_stake(world, facts, service)));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
         let goal = Goal::Pins { group: group.clone(), text, set };

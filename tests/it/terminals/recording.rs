@@ -104,6 +104,8 @@ fn a_full_disk_ends_recording_and_log_and_the_console_goes_on() {
     console.wait("a notice", SOON, |text| {
         text.contains("the recording ends here: ") || text.contains("cannot be written")
     });
+    // Until the first key, the cursor moves to the worst service as the lists arrive.
+    console.wait("the failing service", SOON, |text| text.contains("R roll back to"));
     console.press("m");
     console.wait("both messages", SOON, |text| {
         text.contains("recording ends") && text.contains("program.log cannot be written")

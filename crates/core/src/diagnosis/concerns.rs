@@ -11,7 +11,7 @@ use crate::history::evidence;
 use crate::image::registry::FactQuery;
 use crate::pins;
 use crate::reference::short;
-use crate::swarm::{DATABASE, Database, GroupKey, HealthState, Service};
+use crate::swarm::{DATABASE, Database, GroupKey, HealthState, Service, ServiceMode};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names};
@@ -19,8 +19,8 @@ use crate::timeline::activity::StoppedWork;
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
 
-/// The most databases whose earlier tasks are read at a time.
-const DATABASES: usize = 32;
+/// The most services with local data whose earlier tasks are read at a time.
+const DATA_KEEPERS: usize = 32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -90,19 +90,22 @@ pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
     of(world, service).into_iter().next()
 }
 
-/// Returns the queries for the earlier tasks of databases that may have left their data.
+/// Returns the queries for the earlier tasks of services that may have left their data. Databases come first.
 pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
-    let databases = services.iter().filter(|service| may_leave_data(world, service)).take(DATABASES);
-    databases
-        .filter(|service| !world.knows_history(&service.id))
-        .map(|service| FactQuery::Tasks(service.id.clone()))
-        .collect()
+    let mut keepers: Vec<_> = services.iter().filter(|service| may_leave_data(world, service)).collect();
+    keepers.sort_by_key(|service| Database::server(service).is_none());
+    let unread = keepers.into_iter().take(DATA_KEEPERS).filter(|service| !world.knows_history(&service.id));
+    unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
 }
 
-/// Whoever has tied a database to one node has decided where its data is.
+/// Returns whether a service certainly has data on one node, and could run on another. A bind mount of any program other than a
+/// database may be on a file server, and several replicas do not share a local volume anyway.
 fn may_leave_data(world: &World, service: &Service) -> bool {
-    let exposure = Exposure::of(world, service);
-    !service.needs.local_data.is_empty() && Database::server(service).is_some() && exposure.may_roam()
+    let keeps_data = || {
+        (service.mode == ServiceMode::Replicated(1) && service.needs.has_stack_volume)
+            || Database::server(service).is_some()
+    };
+    !service.needs.local_data.is_empty() && keeps_data() && Exposure::of(world, service).may_roam()
 }
 
 fn data_left(world: &World, service: &Service) -> Option<Concern> {

@@ -371,9 +371,9 @@ codes! {
         "Take every part (`--with all`), or make sure that they work together.";
         "the engine's tasks";
     DatabaseMounts = "database-mounts", "warning":
-        "A rollback gives a database an earlier mount. Its server may then start on older data, or on none.";
+        "A change gives a database another mount, or another data directory through a setting such as `PGDATA`. Its server may then start on older data, or on none.";
         "it is a database, and this restores the mount /data (pg_new → pg_old): it may start on other data";
-        "Check where the newest data is, or leave the mount out (`--without mounts`).";
+        "Check where the newest data is. In a rollback, `--without mounts` keeps the current mounts.";
         "pinnace's rollbacks";
     SameDeploy = "same-deploy", "info":
         "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone unless you add them.";
@@ -545,9 +545,9 @@ codes! {
         "it replaces 1 task, so none would wait";
         "Plan without a canary. The probe still runs, after the update.";
         "Docker Engine 28.5, measured";
-    LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain":
-        "A label looks like one of pinnace's, but is misspelled, contradicts another, or has a value that is not known. The commands of a member also need a service with one task.";
-        "the label `pinnace.prob` is ignored";
+    LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain, and in a deploy if only a refresh is affected":
+        "A label is meant for pinnace, but is unknown, contradicts another, or has a value that cannot be used. A refresh holds a service with an unknown label. The commands of a member also need a service with one task.";
+        "the label `pinnace.prob` is not understood, so a refresh holds the service";
         "Correct the label. In a stack file, it belongs under `deploy.labels`.";
         "pinnace's rollouts";
     NoProbe = "no-probe", "error; warning for a label":
@@ -601,9 +601,9 @@ codes! {
         "Deploy without `--prune` to keep it.";
         "observed with `docker stack deploy` 28";
     EngineRefuses = "engine-refuses", "error":
-        "The swarm cannot take what a stack file or a hotfix asks for, such as another mode or new content under a config's old name.";
+        "The swarm cannot take what a stack file or a hotfix asks for, such as the restart condition `always`, another mode, or new content under a config's old name.";
         "the engine does not change the mode of a service";
-        "Follow the hint; mostly, the new thing needs a new name.";
+        "Follow the hint, which says what to write instead.";
         "observed on Docker Engine 28.5";
     PortUnprobed = "port-unprobed", "warning":
         "A published port led to the port that the probe asks, and gets another target. The probe would pass although clients reach nothing.";

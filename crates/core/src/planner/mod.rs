@@ -18,7 +18,7 @@ mod task_match;
 use std::collections::BTreeSet;
 
 pub use check::nodes::{REJOIN, removal_obstacle};
-pub use check::stakes::{data_at_stake, data_at_stake_later};
+pub use check::stakes::{data_at_stake, data_at_stake_later, data_queries};
 pub use conclusion::overrides::GUESSES;
 pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use freshness::moved;

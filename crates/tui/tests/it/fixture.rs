@@ -14,6 +14,7 @@ use pinnace_core::swarm::{
     RestartCondition, Role, STACK, Service, ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash,
     UpdatePolicy, UpdateState, UpdateStatus,
 };
+use pinnace_core::swarm::container_paths::{MountKind, MountPoint};
 use pinnace_core::time::{ClockOffset, Time};
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_tui::app::update::update;
@@ -135,6 +136,8 @@ impl One {
     /// Gives it a volume on shared storage.
     pub fn stores(mut self, target: &str) -> Self {
         self.service.storage.push(pinnace_core::swarm::WritableMount { source: "data".into(), target: target.into() });
+        let mount = MountPoint { target: target.into(), kind: MountKind::Persistent, is_named_in_spec: false };
+        self.service.names.mount_points.push(mount);
         self
     }
 

@@ -15,6 +15,7 @@ impl Incident {
     async fn with_clock(ahead: i64, lines: &str, seconds: u64) -> Self {
         let mut incident = Self::of(SHOP);
         incident.set_clock(ahead);
+        incident.edit_container("shop_docs", &json!({ "Env": ["SIM_LOGS=GET /docs 200"] }));
         incident.edit_container(FILES, &json!({ "Env": ["SIM_LOGS_EVERY=1000 POST /orders 201"] }));
         pass(240).await;
         incident.edit_container(FILES, &json!({ "Env": [format!("SIM_LOGS_EVERY={lines}")] }));
@@ -24,8 +25,8 @@ impl Incident {
 
     /// Returns the state of the service, its next step, and what `status` says about the clock.
     async fn verdict(&self, manager: &str) -> [Value; 3] {
-        let status = self.swarm.at(manager).run(&["status", FILES, "--json"]).await.exit(0).json();
-        let row = &status["services"][0];
+        let status = self.swarm.at(manager).run(&["status", "--json"]).await.exit(0).json();
+        let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == FILES).unwrap();
         [&row["summary"]["state"], &row["next"]["command"], &status["nodes"][2]["clock_ahead_seconds"]]
             .map(Value::clone)
     }

@@ -114,3 +114,21 @@ async fn a_new_service_in_the_stack_is_a_recent_change() {
     let said = incident.swarm.at("node-1").run(&["why", "shop_docs"]).await;
     assert!(said.has("shop_export was created") && !said.has("shop_api was created"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn any_single_replica_that_has_left_its_volume_is_marked() {
+    let of_stack = json!({ "Labels": { "com.docker.stack.namespace": "shop" } });
+    let volume = json!({ "Type": "volume", "Source": "shop_data", "Target": "/data", "VolumeOptions": of_stack });
+    for (mount, state) in [(volume, "moved"), (json!({ "Type": "bind", "Source": "/tmp", "Target": "/data" }), "ok")] {
+        let mut incident = Incident::of(SHOP);
+        incident.edit_container("shop_docs", &json!({ "Mounts": [mount] }));
+        pass(3600).await;
+        let operator = incident.swarm.at("node-3");
+        let home =
+            operator.run(&["top", "shop_docs", "--json"]).await.json()["services"][0]["tasks"][0]["node"].clone();
+        incident.swarm.fault(Fault::Node { name: home.as_str().unwrap().into(), to: "drain".into() });
+        pass(60).await;
+        let status = operator.run(&["status", "shop_docs", "--json"]).await.exit(0).json();
+        assert_eq!(status["services"][0]["summary"]["state"], state);
+    }
+}

@@ -40,7 +40,6 @@ fn cases() -> Vec<Case> {
     let [pg, mysql, mongo] = &["/var/lib/postgresql/data", "/var/lib/mysql", "/data/db"].map(volume);
     let (set, sentinel) = (&command("mongod --replSet rs"), &command("redis-server s.conf --sentinel"));
     let ends = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ENDS];
-    let by_image = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ""];
     let stops = |finding| [finding, finding, finding, finding, finding, "", ""];
     let primary = "warning writes-stop";
     vec![
@@ -49,9 +48,9 @@ fn cases() -> Vec<Case> {
         case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/database']\n"], &[], ends),
         case("mariadb", &[&volume("/var/lib/mariadb")], &[], ends),
         case("mariadb", &[mysql, &command("--datadir /data")], &[], ends),
-        case("postgres", &[&volume("/var/lib/postgresql")], &[], by_image),
-        case("queue", &[], &[], by_image),
-        case("queue", &[&volume("/var/lib/qeueu")], &[], by_image),
+        case("postgres", &[&volume("/var/lib/postgresql")], &[], ends),
+        case("queue", &[], &[], ends),
+        case("queue", &[&volume("/var/lib/qeueu")], &[], ends),
         case("redis", &[], &[&[&command("redis-server --replicaof it 6379")]], ends),
         case("postgres", &[FREE, pg], &[], [STAYS, STAYS, STAYS, "info data-stays", STAYS, STAYS, STAYS]),
         case("app", &[FREE, data], &[], [STAYS, "info data-stays", STAYS, "info data-stays", STAYS, STAYS, STAYS]),
@@ -170,5 +169,22 @@ async fn two_clusters_in_a_stack_have_a_majority_each() {
         let operator = Swarm::of(&text).at("node-1");
         says(&operator.run(&["scale", "x_a1=0", "x_a2=0"]).await.exit(3), "1 of 3 members of this etcd would run");
         operator.run(&["scale", "x_a1=0", "x_b1=0", "--settle=0"]).await.exit(0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_data_directory_needs_consent() {
+    let set_before = "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/var/lib/postgresql/data/pg']\n";
+    for (keys, edit, warns) in [
+        ("", "--env-add=PGDATA=/var/lib/postgresql/data/pg", true),
+        ("", "--env-add=PGDATA=/var/lib/postgresql/data", false),
+        (set_before, "--env-rm=PGDATA", true),
+        (set_before, "--env-add=PGDATA=/var/lib/postgresql/data/pg/", false),
+        (set_before, "--env-add=TZ=UTC", false),
+    ] {
+        let keys = volume("/var/lib/postgresql/data") + keys;
+        let swarm = Case { image: "postgres", keys, peers: Vec::new(), wanted: NONE }.swarm();
+        let said = swarm.at("node-1").run(&["set", "x_it", edit, "--dry-run"]).await;
+        assert_eq!(said.has("warning database-mounts"), warns, "{edit}: {said:?}");
     }
 }

@@ -165,6 +165,19 @@ async fn a_version_behind_a_tag_is_found_in_the_images_variables() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_new_build_whose_version_cannot_be_read_needs_consent() {
+    let swarm = moved("mariadb:latest", "/var/lib/mysql", "MARIADB_VERSION=1:10.6.1", "MARIADB_VERSION=1:10.6.2");
+    let newest = ["redeploy", "db", "--newest", "--dry-run"];
+    let mut operator = swarm.at("node-1");
+    assert_eq!(verdict(&operator, &newest).await, "");
+
+    // Only the engine reaches the registry, and the engine tells nothing but the digest.
+    let refuse = |uri: &http::Uri| Err(RegistryConnectError::Refused(uri.to_string(), "no route".to_owned()));
+    operator.given.cluster = with_dial(operator.given.cluster.docker.clone(), RegistryTransport::Memory(Arc::new(refuse)));
+    assert_eq!(verdict(&operator, &newest).await, "warning major-jump");
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_version_of_a_tag_without_a_digest_is_said_to_be_unknown() {
     let bare = service("postgres:latest", PG_DATA).replace("pinned = true\n", "");
     let world = [NODE, &image("postgres:latest", ""), &image("postgres:17", ""), &bare].concat();

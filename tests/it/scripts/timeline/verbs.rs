@@ -257,7 +257,7 @@ async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
-    for (condition, seconds) in [("on-failure", 300), ("on-failure", 14_400), ("none", 14_400)] {
+    for (condition, seconds) in [("on-failure", 900), ("on-failure", 14_400), ("none", 14_400)] {
         let spec = format!("replicas = 2\nspec.TaskTemplate.RestartPolicy.Condition = '{condition}'");
         let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("worker", "1", &spec)]);
         release(&swarm, "s_worker", "2");
@@ -267,7 +267,9 @@ async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
 
         let row = &ask(&swarm, &["status"]).await.exit(1).json()["services"][0];
         assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace redeploy s_worker"], "{row}");
-        swarm.at("node-1").run(&["redeploy", "s_worker"]).await.exit(0);
+        // What is never restarted could still be a long job, so the plan asks before it runs that again.
+        let consent: &[&str] = if condition == "none" { &["--ack=will-run-again"] } else { &[] };
+        swarm.at("node-1").run(&[&["redeploy", "s_worker"], consent].concat()).await.exit(0);
         assert_eq!(ask(&swarm, &["status"]).await.exit(0).json()["services"][0]["running"], 2);
     }
 }

@@ -215,11 +215,12 @@ pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
 
 /// Returns the method and path in a line that announces a request: `Started GET "/cart"` in Rails, or `GET /cart` in Phoenix.
 pub(super) fn arrival_in_text(line: &str) -> Option<String> {
-    let method = header(line).find(|token| METHODS.contains(&token.text))?;
-    let mut rest = line[method.at..].split(' ').skip(1);
-    let path = rest.next()?.trim_start_matches('"');
-    let is_announcement = line[..method.at].ends_with("Started ") || rest.next().is_none();
-    (is_announcement && path.starts_with('/')).then(|| target(method.text, path))
+    let first = header(line).find(|token| token.text == "Started" || METHODS.contains(&token.text))?;
+    let is_rails = first.text == "Started";
+    let mut words = line[first.at..].split(' ').skip(usize::from(is_rails));
+    let (method, path) = (words.next()?, words.next()?.trim_start_matches('"'));
+    let is_announcement = METHODS.contains(&method) && path.starts_with('/') && (is_rails || words.next().is_none());
+    is_announcement.then(|| target(method, path))
 }
 
 /// Returns the method and path in a structured line that has no status.
@@ -233,7 +234,8 @@ pub(super) fn arrival_in_fields(fields: &Fields) -> Option<String> {
 
 /// Returns the request id before the message of a line: `request_id=F1`, or the last tag such as `[4f2a…]`.
 pub(super) fn id_in_text(line: &str) -> Option<String> {
-    let is_message = |token: &Token<'_>| METHODS.contains(&token.text) || matches!(token.text, "Completed" | "Sent");
+    let is_message =
+        |token: &Token<'_>| METHODS.contains(&token.text) || matches!(token.text, "Started" | "Completed" | "Sent");
     let tokens: Vec<&str> = header(line).take_while(|token| !is_message(token)).map(|token| token.text).collect();
     let is_tag = |token: &&str| {
         let is_time = token.contains(':');

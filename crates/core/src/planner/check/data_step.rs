@@ -247,7 +247,9 @@ fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
         let hint = format!("move the data by dump and restore, or stay on {}", old.name);
         return Some(FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint));
     }
-    let Some(crossing) = comparison.crossing() else { return unknown_origin(comparison) };
+    let Some(crossing) = comparison.crossing() else {
+        return unknown_origin(comparison).or_else(|| unknown_target(comparison));
+    };
     Some(if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(comparison.has_run()) })
 }
 
@@ -268,6 +270,23 @@ fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
     }
     let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
     let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
+}
+
+/// Warns if the version of the new image cannot be learned, as for a `latest` whose registry only the engine can reach.
+fn unknown_target(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+    let Comparison { case, service, before } = comparison;
+    let product = comparison.product().filter(|product| product.data_step.is_some() && service.keeps_data())?;
+    let (_, None) = comparison.versions(product) else { return None };
+    let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
+    let description = case.facts.image_info(&case.image.by_digest(&value.digest));
+    let is_unreadable = *via != FactSource::Registry || description.failed().is_some();
+    if before.digest.as_ref() == Some(&value.digest) || !is_unreadable {
+        return None;
+    }
+    let message =
+        format!("pinnace cannot tell which version of {} this is, and a newer one may convert the data", product.name);
+    let hint = "use a tag that names the version";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig};
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig, is_answered};
 use crate::plan::{Step, StepState};
 use crate::planner::check::Checked;
 use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
+use crate::swarm::container_paths::DirectorySetting;
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE, STEP_DOWN_LABEL};
-use crate::swarm::{Database, Service, ServiceMode, is_postgres};
+use crate::swarm::{Database, Service, ServiceMode, WritableMount, is_postgres};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
@@ -18,13 +19,21 @@ use crate::world::World;
 use crate::world::exposure::{Ballot, DataLoss, Exposure, Move, Voters};
 
 /// Returns what a running service would lose at its next restart.
-pub fn data_at_stake(world: &World, service: &Service) -> Vec<Finding> {
+pub fn data_at_stake(world: &World, facts: &Facts, service: &Service) -> Vec<Finding> {
     let exposure = Exposure::of(world, service);
     if service.mode == ServiceMode::Replicated(0) {
         return Vec::new();
     }
-    let ends = exposure.data_loss(None).map(|loss| data_ends(service, &loss));
+    let ends = unprotected_data(exposure, facts, service, &mut Vec::new());
     ends.into_iter().chain(data_stays(service, exposure, &exposure.hosts(), "restart")).collect()
+}
+
+/// Returns the open queries for the image that [`data_at_stake`] needs.
+pub fn data_queries(world: &World, facts: &Facts, service: &Service) -> Vec<FactQuery> {
+    let mut wants = Vec::new();
+    unprotected_data(Exposure::of(world, service), facts, service, &mut wants);
+    wants.retain(|want| !is_answered(want, facts));
+    wants
 }
 
 /// Returns what a new database would lose later. It has no data yet, so nothing has to be acknowledged.
@@ -64,6 +73,23 @@ fn data_ends(service: &Service, loss: &DataLoss) -> Finding {
         let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {}`", quoted(name));
         format!("save the data first, and {}; if the data is disposable: {label}", missing_mount(loss))
     })
+}
+
+/// Warns if a new spec changes a setting such as `PGDATA`. A server that finds an empty directory creates a new database there, and
+/// looks healthy.
+pub(crate) fn moved_data_directory(service: &Service, after: &Service) -> Option<Finding> {
+    Database::server(service).filter(|_| service.keeps_data())?;
+    let (old, new) = (&service.names.directory_settings, &after.names.directory_settings);
+    // A first setting that names a mount only spells out where the data is.
+    let names_mount = |setting: &DirectorySetting| {
+        let levels = |mount: &WritableMount| setting.directory.as_ref()?.levels_below(&mount.target);
+        old.is_empty() && service.storage.iter().any(|mount| levels(mount) == Some(0))
+    };
+    let added = new.iter().find(|setting| !old.contains(setting) && !names_mount(setting));
+    let name = added.or_else(|| old.iter().find(|setting| !new.contains(setting)))?.name;
+    let message = format!("{name} changes, so the database may start on an empty directory");
+    let hint = "move the data to the new directory first";
+    Some(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint))
 }
 
 fn missing_mount(loss: &DataLoss) -> String {
@@ -106,9 +132,17 @@ fn lost_data(
     if one.at_once == 0 || !exposure.runs() || draft.subject(one.service).is_disposable() {
         return None;
     }
-    let image =
-        if exposure.is_data_loss_up_to_image() { image_config(input.facts, one.service.image(), wants) } else { None };
-    Some(data_ends(one.service, &exposure.data_loss(image)?))
+    unprotected_data(exposure, input.facts, one.service, wants)
+}
+
+fn unprotected_data(
+    exposure: Exposure<'_>,
+    facts: &Facts,
+    service: &Service,
+    wants: &mut Vec<FactQuery>,
+) -> Option<Finding> {
+    let image = if exposure.is_data_loss_up_to_image() { image_config(facts, service.image(), wants) } else { None };
+    Some(data_ends(service, &exposure.data_loss(image)?))
 }
 
 /// Warns if a new task may start on another node than the `hosts` that have the data; without any, they are not known.

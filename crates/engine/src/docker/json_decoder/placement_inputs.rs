@@ -70,8 +70,11 @@ fn is_stack_volume(mount: &Value) -> bool {
         && driver["Options"].as_object().is_none_or(serde_json::Map::is_empty)
 }
 
-/// Lists the binds and local volumes that a service writes to. A socket holds no data, and a local volume may be a
-/// mount of a file server.
+/// The filesystems of the volume driver `local` that are on another machine, or in memory.
+const ELSEWHERE: [&str; 10] = ["nfs", "cifs", "smb", "ceph", "gluster", "lustre", "fuse", "davfs", "9p", "tmpfs"];
+
+/// Lists the binds and volumes that a service writes to, and that stay on its node. A socket holds no data. A volume of the driver
+/// `local` stays unless its options name a network filesystem.
 fn local_data(spec: &Value) -> Vec<String> {
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts").iter().filter(|mount| !flag(mount, "/ReadOnly"));
     let is_local = |mount: &&Value| match text(mount, "/Type").as_str() {
@@ -79,7 +82,8 @@ fn local_data(spec: &Value) -> Vec<String> {
         "volume" => {
             let driver = text(mount, "/VolumeOptions/DriverConfig/Name");
             let kind = text(mount, "/VolumeOptions/DriverConfig/Options/type");
-            matches!(driver.as_str(), "" | "local") && matches!(kind.as_str(), "" | "none")
+            matches!(driver.as_str(), "" | "local" | "local-persist")
+                && !ELSEWHERE.iter().any(|known| kind.starts_with(known))
         }
         _ => false,
     };
@@ -155,6 +159,8 @@ mod tests {
                     {"Type": "volume", "VolumeOptions": {"DriverConfig": {"Name": "rexray"}}},
                     {"Type": "volume", "Source": "pg", "VolumeOptions": {"DriverConfig": {"Name": "local"}}}, {"Type": "bind"},
                     {"Type": "volume", "Source": "nas", "VolumeOptions": {"DriverConfig": {"Options": {"type": "nfs"}}}},
+                    {"Type": "volume", "Source": "disk", "VolumeOptions": {"DriverConfig": {"Options": {"type": "ext4"}}}},
+                    {"Type": "volume", "Source": "dir", "VolumeOptions": {"DriverConfig": {"Options": {"type": "bind"}}}},
                     {"Type": "bind", "Source": "/srv"}, {"Type": "bind", "Source": "/etc/x", "ReadOnly": true},
                     {"Type": "cluster", "Source": "pgdata"},
                     {"Type": "bind", "Source": "/var/run/docker.sock"}]}}}));
@@ -163,7 +169,7 @@ mod tests {
         assert_eq!(needs.reserved.generic, [("gpu".to_owned(), 2), ("ssd".to_owned(), 3)].into());
         assert_eq!(needs.cluster_volumes, ["pgdata"]);
         assert_eq!(needs.plugins, [("Volume".into(), "rexray".into()), ("Log".into(), "gelf".into())]);
-        assert_eq!(needs.local_data, ["pg", "/srv"]);
+        assert_eq!(needs.local_data, ["pg", "disk", "dir", "/srv"]);
         assert_eq!(super::needs(&json!({"TaskTemplate": null}), &[]), TaskNeeds::default());
         assert_eq!(reserved(&json!({"Reservations": {}})), None);
     }

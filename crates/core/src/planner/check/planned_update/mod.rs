@@ -182,7 +182,8 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
 
 /// Reports tasks that end with exit code 0 before the change too: the new ones may do the same, and would fail it.
 fn exits(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
-    let crashes = world.health(&service.id)?.crashes.as_ref()?;
+    // Tasks that Docker has not replaced ended only once, such as in a reboot.
+    let crashes = world.health(&service.id).filter(|health| !health.is_left_down)?.crashes.as_ref()?;
     // A single end can have been meant, such as to read a new configuration.
     if !crashes.is_without_failure() || crashes.count < 2 {
         return None;

@@ -224,6 +224,7 @@ fn push_rewrite(
         let hint = "check where the newest data is";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
+    draft.findings.extend(stakes::moved_data_directory(service, after));
     let mut result = after.clone();
     image.undoes_rollback = input.restores_release() && release::undoes_rollback(input, service, proposed);
     if input.restores_release() && workload == Workload::Server {
