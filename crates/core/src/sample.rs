@@ -119,6 +119,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         index: 0,
         created: Some(Time(NOW.0 - (seconds_ago + before) * 1000)),
         since: Some(Time(NOW.0 - seconds_ago * 1000)),
+        is_end_doubtful: false,
     }
 }
 

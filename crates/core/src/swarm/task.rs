@@ -62,6 +62,8 @@ pub struct Task {
     pub created: Option<Time>,
     /// The time at which the task entered its state.
     pub since: Option<Time>,
+    /// Set if it completed, perhaps long before `since`: an engine that restarts gives its completed tasks a new time.
+    pub is_end_doubtful: bool,
 }
 
 impl Task {

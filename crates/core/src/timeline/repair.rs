@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::limits::{DEFAULT_WAIT, SETTLED, SLACK, time_to_outlive};
 use super::{Run, Timeline, Workload};
+use crate::swarm::{RestartCondition, TaskState};
 use crate::time::{Time, span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,10 +25,17 @@ impl Timeline<'_> {
         let crash_times = self.slots().filter(|_| self.workload == Workload::Server).filter_map(|slot| {
             let at = slot.iter().position(|run| run.is_current && run.is_running())?;
             let crashes = slot[at + 1..].iter().take_while(|run| !run.has_lasted).filter(|run| run.has_crashed());
-            let crashes = crashes.filter(|run| !was_disturbed(run));
+            let crashes = crashes.filter(|run| !was_disturbed(run) && !self.was_stopped_cleanly(run));
             crashes.map(|run| run.crash_time).max().filter(|time| slot[at].uptime.at_least < time_to_outlive(*time))
         });
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
+    }
+
+    /// Returns whether a task had served, and then exited with 0 for good, as in a reboot. Its successor has no crash to outlive.
+    pub(super) fn was_stopped_cleanly(&self, run: &Run<'_>) -> bool {
+        run.task.state == TaskState::Complete
+            && self.service.restart != RestartCondition::Any
+            && run.uptime.at_most >= DEFAULT_WAIT
     }
 
     /// Returns whether the current revision has tasks, all of which run and have outlived those that crashed before them.
@@ -47,8 +55,9 @@ impl Timeline<'_> {
     pub(crate) fn extra_watch(&self) -> Duration {
         let open =
             self.incidents().into_iter().filter(|incident| self.workload == Workload::Server && !incident.is_over());
-        let crash_time =
-            open.filter_map(|incident| Some(incident.crashes().next()?.crash_time)).max().unwrap_or_default();
+        let crashes =
+            open.filter_map(|incident| incident.crashes().next()).filter(|run| !self.was_stopped_cleanly(run));
+        let crash_time = crashes.map(|run| run.crash_time).max().unwrap_or_default();
         RepairWatch { crash_time }.length(SETTLED).saturating_sub(SETTLED)
     }
 }

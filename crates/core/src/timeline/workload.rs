@@ -99,16 +99,15 @@ fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: T
     })
 }
 
-/// Returns the longest run that still shows a service to be a job. The more else points to a job, the longer it may take.
-fn longest_job(service: &Service, was_job: bool) -> Duration {
+/// Returns whether a task that ended with exit code 0 ran for too long to be a job. The more else points to a job, the longer it may take.
+fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Setting<'_>) -> bool {
     let has_job_name = service.name.rsplit(['_', '-', '.']).next().is_some_and(|word| JOB_NAMES.contains(&word));
     match service.restart {
         // Only a service with a long restart delay gets here, and Docker starts it again anyway.
-        RestartCondition::Any => LONGEST_JOB,
-        RestartCondition::None => UNATTENDED,
-        _ if was_job || has_job_name => UNATTENDED,
+        RestartCondition::Any => life >= LONGEST_JOB,
         // Stack files commonly give `on-failure` to every service.
-        _ => DEFAULT_WAIT,
+        RestartCondition::OnFailure if !setting.was_job && !has_job_name => life >= DEFAULT_WAIT,
+        _ => life >= UNATTENDED && !ended.is_end_doubtful,
     }
 }
 
@@ -139,7 +138,7 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setti
     if command.starts_app_server && life >= USUAL_START {
         return Some("its command starts a server or a worker".to_owned());
     }
-    if life >= longest_job(service, setting.was_job) {
+    if ran_too_long(service, ended, life, setting) {
         return Some(format!("it had been up for {}", span(life)));
     }
     // The other signs rest on lives, which would include the restart delay.
@@ -208,6 +207,20 @@ mod tests {
         ] {
             let health = sample::health(service, &sample::story(service, story), &[].into());
             assert_eq!((health.workload, health.state.label()), (workload, state), "{story}");
+        }
+    }
+
+    #[test]
+    fn a_restart_of_its_node_turns_no_likely_job_into_a_server() {
+        for (name, restart, state) in [
+            ("shop_import", RestartCondition::None, "finished"),
+            ("shop_migrate", RestartCondition::OnFailure, "finished"),
+            ("shop_worker", RestartCondition::OnFailure, "failing"),
+        ] {
+            let service = Service { restart, ..sample::service(name, "r/web:1") };
+            let task = Task { is_end_doubtful: true, ..sample::story(&service, "exited:900000").remove(0) };
+            let health = sample::health(&service, &[task], &BTreeMap::new());
+            assert_eq!(health.state.label(), state, "{name}");
         }
     }
 

@@ -81,7 +81,8 @@ impl LeaderClock {
 
     pub(super) fn get(&self) -> ClockOffset {
         let lead = self.assumed_manager_lead();
-        ClockOffset(lock(&self.0).offset - lead)
+        let offset = lock(&self.0).offset - lead;
+        ClockOffset(if offset.abs() < LEAST { 0 } else { offset })
     }
 }
 

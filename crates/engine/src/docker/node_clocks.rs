@@ -20,6 +20,8 @@ use super::clock_offset::LEAST;
 /// A report takes a moment to reach the leader, so smaller differences are not corrected. In milliseconds, like all numbers here.
 const TOLERANCE: i64 = SLACK.as_secs().cast_signed() * 1000;
 const LARGE: i64 = LARGE_CLOCK_DIFFERENCE.as_secs().cast_signed() * 1000;
+/// A node reports its tasks within this time of a restart.
+const RESTART_REPORT: i64 = 30_000;
 
 /// A task whose times have not been converted to this machine's clock yet.
 #[derive(Debug, PartialEq)]
@@ -35,7 +37,9 @@ impl UndatedTask {
     /// Sets the task's times. `leader` is how far the leader's clock is ahead of this machine's.
     pub(super) fn dated(self, leader: ClockOffset, clocks: &NodeClocks) -> Task {
         let since = self.entered(clocks).map(|at| leader.to_local(at));
-        Task { created: self.created.map(|at| leader.to_local(at)), since, ..self.task }
+        // An engine that restarts stamps its completed tasks again, and removes the containers that had the real time (seen on 28.5).
+        let is_end_doubtful = self.task.state == TaskState::Complete && clocks.may_follow_restart(&self);
+        Task { created: self.created.map(|at| leader.to_local(at)), since, is_end_doubtful, ..self.task }
     }
 
     /// Returns when the task entered its state, by the leader's clock.
@@ -61,8 +65,13 @@ impl UndatedTask {
         let is_from_node = match task.state {
             TaskState::Shutdown => task.container.is_some(),
             TaskState::Rejected => !task.was_evicted(),
-            TaskState::Accepted | TaskState::Preparing | TaskState::Ready | TaskState::Starting => true,
-            TaskState::Running | TaskState::Complete | TaskState::Failed => true,
+            TaskState::Accepted
+            | TaskState::Preparing
+            | TaskState::Ready
+            | TaskState::Starting
+            | TaskState::Running
+            | TaskState::Complete
+            | TaskState::Failed => true,
             _ => false,
         };
         task.node.as_ref().filter(|_| is_from_node)
@@ -104,6 +113,10 @@ struct NodeClock {
     lead: i64,
     /// The time of the sample that `lead` rests on. Older samples are ignored.
     sampled: Option<SwarmTime>,
+    /// Set once a task of the node has been seen.
+    has_tasks: bool,
+    /// Set if `lead` is only a bound, which the next exact sample replaces.
+    is_rough: bool,
     /// Set if the node's logs show that its clock has been corrected since.
     is_corrected: bool,
     /// The latest stamp that has been seen in the node's logs.
@@ -146,6 +159,11 @@ impl NodeClocks {
         self.connected_follower().map_or(0, |node| self.lead(node))
     }
 
+    /// Returns the connected manager if it is not the leader, and no task has shown its clock.
+    pub(super) fn unsampled_follower(&self) -> Option<&NodeId> {
+        self.connected_follower().filter(|node| self.nodes.get(*node).is_some_and(|clock| !clock.has_tasks))
+    }
+
     fn connected_follower(&self) -> Option<&NodeId> {
         self.connected.as_ref().filter(|node| self.leader.as_ref().is_some_and(|leader| leader != *node))
     }
@@ -162,8 +180,23 @@ impl NodeClocks {
         let lead = by_manager.millis() - created.millis();
         if (lead - self.lead(&node)).abs() >= LEAST {
             let clock = self.nodes.entry(node).or_default();
-            (clock.lead, clock.sampled, clock.is_corrected) = (lead, Some(created), false);
+            *clock = NodeClock { lead, sampled: Some(created), is_rough: true, is_corrected: false, ..*clock };
         }
+    }
+
+    /// Returns whether the leader's last write to a task may be the report of a node that has just restarted.
+    fn may_follow_restart(&self, task: &UndatedTask) -> bool {
+        let (Some(node), Some(created), Some(updated)) = (&task.task.node, task.created, task.updated) else {
+            return false;
+        };
+        let shortly_before = SwarmTime::from_millis(updated.millis() - RESTART_REPORT);
+        self.may_have_reconnected(node, created.max(shortly_before))
+    }
+
+    fn may_have_reconnected(&self, node: &NodeId, since: SwarmTime) -> bool {
+        // A node is also written when a new task attaches it to a network.
+        let written = self.nodes.get(node).and_then(|clock| clock.written);
+        written.is_some_and(|written| written.millis() > since.millis() + TOLERANCE)
     }
 
     /// Returns the smallest and the largest lead; `None` if no task has shown a difference.
@@ -178,10 +211,8 @@ impl NodeClocks {
             let (node, stamped, created, updated) =
                 (task.reporting_node()?, task.stamped?, task.created?, task.updated?);
             let clock = self.nodes.get(node);
-            // A node is also written when a new task attaches it to a network.
-            let written = clock.and_then(|clock| clock.written).map(SwarmTime::millis);
-            let has_reconnected = written.is_some_and(|written| written > created.millis() + TOLERANCE);
-            let is_exact = trusts_nodes && !has_reconnected && task.is_unchanged_since_report();
+            let is_exact =
+                trusts_nodes && !self.may_have_reconnected(node, created) && task.is_unchanged_since_report();
             let at = if is_exact { updated } else { created.min(updated) };
             let sample =
                 Sample { node, at, least: stamped.millis() - updated.millis(), most: stamped.millis() - at.millis() };
@@ -203,9 +234,11 @@ impl NodeClocks {
         samples.sort_unstable_by_key(|sample| sample.at);
         for sample in samples {
             let clock = self.nodes.entry(sample.node.clone()).or_default();
+            clock.has_tasks = true;
             // The estimate changes only when it has to, so that a task has the same times whenever it is read.
-            if !sample.allows(clock.lead) {
+            if !sample.allows(clock.lead) || (clock.is_rough && sample.is_exact()) {
                 clock.lead = if sample.allows(0) { 0 } else { 0.clamp(sample.least, sample.most) };
+                clock.is_rough = !sample.is_exact();
             } else if !sample.is_exact() {
                 continue;
             }
@@ -278,6 +311,7 @@ mod tests {
             ("ahead", 0, vec![(Failed, [100, 730, 130])], 600),
             ("reported again after an election", 900, vec![(Running, [100, 130, 900])], 0),
             ("behind, and reported again", 900, vec![(Running, [100, -470, 900]), (Running, [200, -399, 900])], -599),
+            ("a bound, then a report", 150, vec![(Running, [100, -498, 150]), (Running, [200, -399, 201])], -600),
             ("written again for its restart", 0, vec![(Rejected, [100, 100, 105])], 0),
             ("stamped by the leader", 0, vec![(Running, [100, 730, 130]), (Pending, [200, 200, 200])], 600),
             ("corrected before the newest task", 0, vec![(Running, [200, 201, 201]), (Running, [100, 730, 130])], 0),

@@ -128,6 +128,14 @@ impl Docker {
         Ok(tasks)
     }
 
+    /// Reads the ended tasks of the connected manager if it has no running one, as after a drain. They show whether its clock is off.
+    pub(crate) async fn sample_connected_clock(&self) {
+        let node = self.node_clocks().unsampled_follower().cloned();
+        if let Some(node) = node {
+            let _ = self.tasks(TaskFilter::On(&node)).boxed().await;
+        }
+    }
+
     /// Learns the nodes' clocks from these tasks, and then converts their times.
     async fn date_tasks(&self, tasks: Vec<UndatedTask>) -> Vec<Task> {
         let needs_nodes = self.node_clocks().needs_fresh_nodes(&tasks);

@@ -258,6 +258,7 @@ impl Cluster {
     /// Reads the whole swarm once, with the task histories of services in trouble.
     pub async fn world(&self) -> Result<World, DockerError> {
         let mut observations = snapshot(self, true, |_| false).await?;
+        self.docker.sample_connected_clock().await;
         // The tasks come last. If they show that the connected manager's clock is off, all else was dated wrongly.
         let is_misdated = |node: &Node| node.clock_offset != self.docker.clock_offset();
         if observations.iter().any(|seen| matches!(seen, Observation::Nodes(nodes) if nodes.iter().any(is_misdated))) {

@@ -8,13 +8,13 @@ use pinnace_core::change::{ChangeRecord, ChangeState};
 use pinnace_core::journal::{ChangeTicket, TicketContent};
 use pinnace_core::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, StepState};
 use pinnace_core::reference::{ImageRef, Platform};
+use pinnace_core::swarm::container_paths::{MountKind, MountPoint};
 use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
 use pinnace_core::swarm::{
     Availability, COMPONENT, DATABASE, DB_NODE, EditableFields, Node, NodeDescription, NodeState, Resources,
     RestartCondition, Role, STACK, Service, ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash,
     UpdatePolicy, UpdateState, UpdateStatus,
 };
-use pinnace_core::swarm::container_paths::{MountKind, MountPoint};
 use pinnace_core::time::{ClockOffset, Time};
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_tui::app::update::update;
@@ -168,6 +168,7 @@ impl One {
             editable_fields: self.service.editable_fields.clone().into(),
             reserved: Some(std::sync::Arc::new(self.service.needs.reserved.clone())),
             restart_limit: None,
+            is_end_doubtful: false,
             rest: None,
             parts: None,
             message: if state == TaskState::Shutdown { "shutdown".into() } else { "".into() },

@@ -88,6 +88,16 @@ fn answer_plan(state: &mut State) {
     }
 }
 
+/// Answers the queries of the open plan for the details of images.
+fn answer_image_details(state: &mut State) {
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { return };
+    for want in plan.shown.wants.clone() {
+        if let FactQuery::ImageInfo(by_digest) = want {
+            learned(state, image_info(&by_digest));
+        }
+    }
+}
+
 /// Returns the details of an image, by `repository@digest`.
 pub fn image_info(by_digest: &str) -> FactUpdate {
     let digest = ImageRef::parse(by_digest).unwrap().digest.unwrap();
@@ -284,6 +294,7 @@ fn drain(width: u16, height: u16) -> State {
     let mut state = on_node(width, height, "wrk-1");
     press(&mut state, "o enter");
     answer_plan(&mut state);
+    answer_image_details(&mut state);
     state
 }
 

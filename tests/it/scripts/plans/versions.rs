@@ -173,7 +173,8 @@ async fn a_new_build_whose_version_cannot_be_read_needs_consent() {
 
     // Only the engine reaches the registry, and the engine tells nothing but the digest.
     let refuse = |uri: &http::Uri| Err(RegistryConnectError::Refused(uri.to_string(), "no route".to_owned()));
-    operator.given.cluster = with_dial(operator.given.cluster.docker.clone(), RegistryTransport::Memory(Arc::new(refuse)));
+    operator.given.cluster =
+        with_dial(operator.given.cluster.docker.clone(), RegistryTransport::Memory(Arc::new(refuse)));
     assert_eq!(verdict(&operator, &newest).await, "warning major-jump");
 }
 

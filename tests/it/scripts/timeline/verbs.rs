@@ -257,7 +257,7 @@ async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
-    for (condition, seconds) in [("on-failure", 900), ("on-failure", 14_400), ("none", 14_400)] {
+    for (condition, seconds) in [("on-failure", 180), ("on-failure", 14_400), ("none", 14_400)] {
         let spec = format!("replicas = 2\nspec.TaskTemplate.RestartPolicy.Condition = '{condition}'");
         let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("worker", "1", &spec)]);
         release(&swarm, "s_worker", "2");

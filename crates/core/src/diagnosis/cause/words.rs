@@ -11,14 +11,14 @@ use crate::diagnosis::{DiagnosisSuspect, NextStep, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, same, short};
-use crate::swarm::{Availability, Node, NodeState, ServiceMode};
+use crate::swarm::{Availability, Database, Node, NodeState, ServiceMode};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
-use crate::timeline::Surplus;
+use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::Exposure;
 
 pub(super) struct Worded {
@@ -181,10 +181,20 @@ impl Trouble<'_> {
                 let text = format!(
                     "with the restart condition {condition}, Docker does not replace a task that has ended like this"
                 );
-                let next = step("start it again", Command::Redeploy(name.to_owned(), Vec::new()));
-                Worded::new(SuspectKind::Restarts, name, text, next).certain(true).because(
-                    "Use the condition `any` to keep the service running, or add the label `pinnace.workload=job` if it is a job.",
+                let may_be_job = Workload::of_spec(self.service).is_none() && Database::server(self.service).is_none();
+                let what = if may_be_job {
+                    "if it is a job, label it `pinnace.workload=job`; otherwise start it again"
+                } else {
+                    "start it again"
+                };
+                Worded::new(
+                    SuspectKind::Restarts,
+                    name,
+                    text,
+                    step(what, Command::Redeploy(name.to_owned(), Vec::new())),
                 )
+                .certain(true)
+                .because("With the condition `any`, Docker restarts a service however it ends.")
             }
             Cause::RestartsUsedUp(attempts) => {
                 let text =

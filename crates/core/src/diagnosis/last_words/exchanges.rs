@@ -50,7 +50,7 @@ impl Exchanges {
     }
 
     /// Completes a request whose line has a status. Returns `None` if an earlier line has counted the request.
-    pub fn answer(&mut self, id: Option<&str>, request: Request) -> Option<Request> {
+    pub fn answer(&mut self, id: Option<&str>, mut request: Request) -> Option<Request> {
         let has_path = !request.target.is_empty();
         let exchange = match id {
             Some(id) => self.exchange(id),
@@ -61,9 +61,10 @@ impl Exchanges {
             exchange.status == Some(request.status) && (!has_path || (id.is_some() && exchange.was_announced));
         if has_path {
             exchange.target.clone_from(&request.target);
+        } else {
+            request.target.clone_from(&exchange.target);
         }
         exchange.status = Some(request.status);
-        let target = exchange.target.clone();
 
         if id.is_none() {
             self.unanswered = self.unanswered.saturating_sub(usize::from(!is_repeat));
@@ -72,7 +73,7 @@ impl Exchanges {
                 self.anonymous = Exchange::default();
             }
         }
-        (!is_repeat).then_some(Request { target, ..request })
+        (!is_repeat).then_some(request)
     }
 
     fn exchange(&mut self, id: &str) -> &mut Exchange {

@@ -148,7 +148,9 @@ impl<'t> Assessment<'t> {
                 Some(_) if crashes.len() >= 2 => states.push(after(&crashes)),
                 Some(_) if self.timeline.workload != Workload::Server => states.push(HealthState::Failing),
                 Some(_) if incident.has_outlived_one_crash() => {}
-                Some(_) => lone_crashes.extend(crashes),
+                Some(_) => {
+                    lone_crashes.extend(crashes.into_iter().filter(|run| !self.timeline.was_stopped_cleanly(run)));
+                }
                 None if is_on_down_node && incident.slot.iter().any(|run| run.state == RunState::Lost) => {}
                 None if self.stays_down(&incident.slot[0])
                     || (service.restart == RestartCondition::None && next.failed()) =>

@@ -46,6 +46,7 @@ pub struct ReplacedImage {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Health {
     pub state: HealthState,
     pub workload: Workload,

@@ -97,7 +97,11 @@ pub(super) fn of_database(service: &Service, database: Database<'_>, config: Opt
         Some(DirectorySetting { name, directory: Some(directory) }) => match files.coverage(directory) {
             Coverage::Persistent => return None,
             Coverage::Hidden(loss) => Some(loss),
-            Coverage::Uncovered => Some(DataLoss::UncoveredSetting(name)),
+            // The value of a service's variable is not kept, but that of an image's is public.
+            Coverage::Uncovered => match config.and_then(|config| config.data_directories.get(*name)) {
+                Some(path) if HashedPath::of(path) == *directory => Some(DataLoss::Uncovered(path.clone())),
+                _ => Some(DataLoss::UncoveredSetting(name)),
+            },
         },
         // The directory may be anywhere, so any mount for data has to do.
         Some(_) => None,
@@ -148,7 +152,7 @@ pub(super) fn may_rely_on_volumes(service: &Service) -> bool {
 /// Judges a program that is not a known database, by the volumes that its image declares.
 ///
 /// A mount for data that misses all of those volumes is taken for a mistake. Without any such mount, only a volume whose name
-/// suggests data counts, such as `/data` or `/var/lib/rabbitmq`.
+/// suggests data counts, such as `/data`, `/var/lib/rabbitmq`, or `/prometheus` in the image of that name.
 pub(super) fn of_other_program(service: &Service, config: &ImageConfig) -> Option<DataLoss> {
     let mounts = &service.names.mount_points;
     // A backup tool inherits the volume of the database image that it is built on.
@@ -162,7 +166,7 @@ pub(super) fn of_other_program(service: &Service, config: &ImageConfig) -> Optio
     let mut volumes: Vec<&str> = data_volumes(Some(config)).collect();
     volumes.retain(|volume| !is_inherited(volume) && !is_waived(volume));
     if data_mounts(service).next().is_none() {
-        volumes.retain(|volume| suggests_data(volume));
+        volumes.retain(|volume| suggests_data(volume, service));
     }
     // Keeping only a part of a volume is a choice, such as `wp-content` of WordPress.
     if data_mounts(service).any(|mount| volumes.iter().any(|volume| is_in(&mount.target, volume))) {
@@ -171,9 +175,11 @@ pub(super) fn of_other_program(service: &Service, config: &ImageConfig) -> Optio
     FileSystem { mounts, volumes: volumes.clone() }.loss(&volumes)
 }
 
-fn suggests_data(path: &str) -> bool {
+fn suggests_data(path: &str, service: &Service) -> bool {
+    let is_named_after_image = ImageRef::parse(service.image())
+        .is_ok_and(|image| image.path.rsplit('/').next() == path.strip_prefix('/').filter(|name| *name != "app"));
     let is_data = |word: &str| word.ends_with("data") || ["database", "db", "storage"].contains(&word);
-    is_in(path, "/var/lib") || path.split(['/', '-', '_']).any(is_data)
+    is_named_after_image || is_in(path, "/var/lib") || path.split(['/', '-', '_']).any(is_data)
 }
 
 #[cfg(test)]
@@ -284,7 +290,7 @@ mod tests {
             ("postgres:17", PG_DATA, "/pg -D=/pg PGDATA=/other", ""),
             ("postgres:17", PG_DATA, "/pg PGDATA=$HOME/pg", ""),
             ("acme/postgres:17", "/var/lib/postgresql/data PGDATA=/pg", "/pg", ""),
-            ("acme/postgres:17", "/var/lib/postgresql/data PGDATA=/pg", PG_DATA, "PGDATA"),
+            ("acme/postgres:17", "/var/lib/postgresql/data PGDATA=/pg", PG_DATA, "/pg"),
             ("acme/patroni:4", "/var/lib/postgresql/data PGDATA=/var/lib/postgresql/data", "/pg", ""),
             ("mysql:8.4", MYSQL, "/db --datadir=/db", ""),
             ("mysql:8.4", MYSQL, "/var/lib/mysql --datadir=/db", "--datadir"),
@@ -309,7 +315,8 @@ mod tests {
             ("rabbitmq:4", "/var/lib/rabbitmq", "", "/var/lib/rabbitmq"),
             ("rabbitmq:4", "/var/lib/rabbitmq", "/var/lib/rabbitmq", ""),
             ("rabbitmq:4", "?", "/var/lib/rabbit", ""),
-            ("prom/prometheus:v3", "/prometheus", "", ""),
+            ("prom/prometheus:v3", "/prometheus", "", "/prometheus"),
+            ("acme/app:1", "/app", "", ""),
             ("prom/prometheus:v3", "/prometheus", "/promethues", "/prometheus"),
             ("minio/minio:1", "/data", "/mnt/disk:named", ""),
             ("acme/app:1", "/data /logs", "/logs", "/data"),

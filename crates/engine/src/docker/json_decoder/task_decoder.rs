@@ -204,6 +204,7 @@ impl<'a> TaskDecoder<'a> {
             state,
             created: None,
             since: None,
+            is_end_doubtful: false,
         };
         let (created, updated) = (body.created_at.time(), body.updated_at.time());
         Some(UndatedTask { task, created, updated, stamped: status.timestamp.time() })

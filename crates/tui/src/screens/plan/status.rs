@@ -76,7 +76,7 @@ fn waits(screen: &PlanState) -> String {
     let word = match wants.iter().next() {
         Some(FactQuery::Tasks(_)) => "past tasks",
         Some(FactQuery::Record(_)) => "an earlier change",
-        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the versions in the images",
+        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the details of the images",
         Some(FactQuery::Signature(_)) => "signatures",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
         Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",

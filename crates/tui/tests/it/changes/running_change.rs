@@ -322,7 +322,7 @@ fn a_pause_names_what_else_needs_attention() {
         let mut state = scenario::scaled(200, 60, "storefront-n2-host-3", "left d");
         found(&mut state, &pinned(PG, '1'), '1');
         // The tag of one instance has no version, so the plan reads it from the image.
-        assert!(lines_of(&state).join("\n").contains("Reading the versions in the images"));
+        assert!(lines_of(&state).join("\n").contains("Reading the details of the images"));
         found(&mut state, WRONG, '6');
         // The connected node once ran that digest, and is asked whether it still has it.
         let asked = pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6');

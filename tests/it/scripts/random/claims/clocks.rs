@@ -1,5 +1,9 @@
 //! Each random world is played twice: with equal clocks, and with the clock of each node up to ten minutes off.
 
+use std::collections::VecDeque;
+
+use serde_json::json;
+
 use super::*;
 use crate::scripts::random::sequence::Dice;
 
@@ -29,24 +33,42 @@ async fn verdicts(stage: &Stage<'_>) -> Vec<String> {
 }
 
 /// Plays a plot, and returns all verdicts. With a seed, the clocks are shifted.
-async fn play_with_clocks(plot: &Plot, seed: Option<u64>) -> Vec<String> {
-    let mut stage = Stage::new(plot);
+///
+/// A command can take a moment longer with shifted clocks. So the first play leaves time after each deed, and records in `schedule`
+/// when the next one began. The second play keeps those times.
+async fn play_with_clocks(plot: &Plot, seed: Option<u64>, schedule: &mut VecDeque<Duration>) -> Vec<String> {
+    let (mut stage, began) = (Stage::new(plot), Instant::now());
+    let mut pause = async |seconds: u64| {
+        if seed.is_none() {
+            tokio::time::sleep(Duration::from_secs(seconds + 5)).await;
+            schedule.push_back(began.elapsed());
+        } else {
+            tokio::time::sleep_until(began + schedule.pop_front().unwrap()).await;
+        }
+    };
+    // Docker has no other way to show a node's clock than through a task.
+    let image = stage.pinned["1"].clone();
+    let agent =
+        json!({ "Name": "agent", "Mode": { "Global": {} }, "TaskTemplate": { "ContainerSpec": { "Image": image } } });
+    stage.swarm.sim.with(|world| world.create_service(&agent, None)).unwrap();
     if let Some(mut dice) = seed.map(Dice) {
         stage.swarm.sim.with(|world| {
             let followers: Vec<_> =
                 world.nodes().filter(|node| !node.leader).map(|node| node.hostname.clone()).collect();
             for node in followers {
-                world.set_clock(&node, dice.one(&SHIFTS)).unwrap();
+                let seconds = dice.one(&SHIFTS);
+                world.set_clock(&node, seconds).unwrap();
+                stage.story.push(format!("the clock of {node} is {seconds} s ahead"));
             }
         });
     }
     let mut found = Vec::new();
     for deeds in [&plot.past, &plot.present] {
         for (seconds, deed) in deeds {
-            tokio::time::sleep(Duration::from_secs(*seconds)).await;
+            pause(*seconds).await;
             stage.carry_out(deed).await;
         }
-        tokio::time::sleep(Duration::from_secs(plot.rest)).await;
+        pause(plot.rest).await;
         found.extend(verdicts(&stage).await);
     }
     if number("PINNACE_SEED").is_some() {
@@ -58,11 +80,11 @@ async fn play_with_clocks(plot: &Plot, seed: Option<u64>) -> Vec<String> {
 #[test]
 fn the_clocks_of_the_nodes_change_no_verdict() {
     let differences = |seed: u64| {
-        let plot = Plot::of(seed);
+        let (plot, mut schedule) = (Plot::of(seed), VecDeque::new());
         let [equal, shifted] = [None, Some(seed)].map(|clocks| {
             let runtime =
                 tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
-            runtime.block_on(play_with_clocks(&plot, clocks))
+            runtime.block_on(play_with_clocks(&plot, clocks, &mut schedule))
         });
         assert!(equal.len() > 2, "seed {seed} has no verdict on a service");
         let pairs = equal.iter().zip(&shifted).filter(|(equal, shifted)| equal != shifted);

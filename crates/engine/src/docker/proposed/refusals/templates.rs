@@ -64,11 +64,11 @@ pub(super) fn refusals(spec: &Value) -> Vec<Problem> {
 }
 
 fn fails(text: &str) -> bool {
-    let Some(actions) = actions(text) else { return true };
-    let words: Vec<&str> = actions.iter().flatten().copied().collect();
+    let Some(action_words) = split_actions(text) else { return true };
+    let words: Vec<&str> = action_words.iter().flatten().copied().collect();
     let opens_block =
         |action: &&Vec<&str>| !action.contains(&"else") && action.iter().any(|word| BLOCKS.contains(word));
-    let opened = actions.iter().filter(opens_block).count();
+    let opened = action_words.iter().filter(opens_block).count();
     let ended = words.iter().filter(|word| **word == "end").count();
     // In a block, the dot may be something else, and the engine may never get there.
     let runs_every_word = opened == 0 && !words.iter().any(|word| LAZY.contains(word));
@@ -81,7 +81,7 @@ fn fails(text: &str) -> bool {
         }
         _ => false,
     };
-    opened != ended || actions.iter().any(Vec::is_empty) || words.iter().any(is_unknown)
+    opened != ended || action_words.iter().any(Vec::is_empty) || words.iter().any(is_unknown)
 }
 
 /// True for a placeholder, for the beginning of one (`.Node`), and for a number (`.5`).
@@ -95,8 +95,8 @@ fn is_name(c: char) -> bool {
 }
 
 /// Splits each `{{ }}` into its words; `None` if one is not closed.
-fn actions(mut text: &str) -> Option<Vec<Vec<&str>>> {
-    let mut actions = Vec::new();
+fn split_actions(mut text: &str) -> Option<Vec<Vec<&str>>> {
+    let mut action_words = Vec::new();
     while let Some((_, mut rest)) = text.split_once("{{") {
         let mut words = Vec::new();
         text = loop {
@@ -108,9 +108,9 @@ fn actions(mut text: &str) -> Option<Vec<Vec<&str>>> {
             (word, rest) = rest.split_at(word_length(rest)?);
             words.push(word);
         };
-        actions.push(words);
+        action_words.push(words);
     }
-    Some(actions)
+    Some(action_words)
 }
 
 /// Measures the comment, quoted text, name or single sign at the start of a text.
