@@ -12,15 +12,19 @@ pub const ENDANGERED_KEPT: Duration = Duration::from_secs(3600);
 
 /// Returns it among the stored tasks of one service; `None` if none of them has ended on its own since.
 pub fn endangered_task<'t>(tasks: impl Iterator<Item = &'t Task> + Clone) -> Option<&'t Task> {
+    let was_stopped =
+        |task: &&Task| task.state == TaskState::Shutdown && task.error.is_empty() && task.exit_code.is_some();
+    let mut candidates = tasks.clone().filter(was_stopped).filter(|task| task.lifetime() >= SETTLED).peekable();
+    // In a long crash loop no candidate is left, and the failures need not be grouped.
+    candidates.peek()?;
     let mut failed = HashMap::new();
-    for task in tasks.clone().filter(|task| has_ended_alone(task)) {
+    for task in tasks.filter(|task| has_ended_alone(task)) {
         let newest = failed.entry((&task.image, &task.rest)).or_insert(task.created);
         *newest = task.created.max(*newest);
     }
     let last_failure = *failed.values().max()?;
-    tasks
-        .filter(|task| task.state == TaskState::Shutdown && task.error.is_empty() && task.exit_code.is_some())
-        .filter(|task| task.lifetime() >= SETTLED && task.created < last_failure)
+    candidates
+        .filter(|task| task.created < last_failure)
         .filter(|task| failed.get(&(&task.image, &task.rest)).is_none_or(|failed| *failed < task.created))
         .max_by_key(|task| (task.created, &task.id))
 }

@@ -146,6 +146,9 @@ impl TaskLog {
         next.shrink_to_fit();
         let before = std::mem::replace(&mut self.tasks, next);
         let listed_at = std::mem::replace(&mut self.listed_at, setting.now);
+        if before.is_empty() {
+            return;
+        }
         let is_up: HashMap<&str, bool> = self.tasks.iter().map(|task| (task.id.as_str(), task.is_up())).collect();
         let is_gone = |task: &Task| is_up.get(task.id.as_str()).is_none_or(|is_up| task.is_up() && !is_up);
         if !before.iter().any(is_gone) {

@@ -118,7 +118,10 @@ pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> 
 /// Returns whether a task was killed when its engine restarted, which reports that as it connects again. If another was
 /// killed shortly before, the program is the likelier cause: it may use up the memory of its machines.
 fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool {
-    let Some((node, end)) = setting.node(task).zip(task.since).filter(|_| was_killed(task)) else { return false };
+    if !was_killed(task) {
+        return false;
+    }
+    let Some((node, end)) = setting.node(task).zip(task.since) else { return false };
     let returns = setting.node_returns.iter().filter(|event| event.node == node.id).map(|event| event.at);
     // A short restart leaves no event, only a write to the node. Networks and labels cause those too, and programs exit with 255.
     let written = node.written.filter(|_| task.exit_code != Some(255));
