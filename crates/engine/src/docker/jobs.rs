@@ -11,7 +11,6 @@ use http::Method;
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::redacted::Redacted;
-use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::client::{encoded, filters};
@@ -33,14 +32,13 @@ pub(super) fn is_job(service: &Service) -> bool {
     service.name.starts_with(NAME_PREFIX) && service.label(JOB).is_some()
 }
 
-/// Returns whether a task belongs to a job of pinnace.
-pub(super) fn is_job_task(task: &RawValue) -> bool {
-    // Hardly any task has to be parsed for this.
-    if !task.get().contains(JOB) {
+/// Returns whether a task's template, as JSON, is that of a job of pinnace.
+pub(super) fn is_job_template(template: &str) -> bool {
+    // Hardly any template has to be parsed for this.
+    if !template.contains(JOB) {
         return false;
     }
-    let task: Value = serde_json::from_str(task.get()).unwrap_or_default();
-    let template = &task["Spec"];
+    let template: Value = serde_json::from_str(template).unwrap_or_default();
     template["ContainerSpec"]["Labels"][JOB].is_string() && template["RestartPolicy"]["Condition"] == "none"
 }
 

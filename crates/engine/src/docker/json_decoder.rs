@@ -31,7 +31,7 @@ use pinnace_core::time::{ClockOffset, Time};
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
-pub(super) use task_decoder::TaskDecoder;
+pub(super) use task_decoder::{TaskDecoder, TaskEntry};
 
 use super::{spec_fields, spec_parts};
 
@@ -529,7 +529,7 @@ mod tests {
             list(file, |raw| json_decoder::service(raw, ClockOffset::default()));
         }
         for file in ["base-tasks-list-all.json", "A0-tasks-exit1.json"] {
-            list(file, |raw| json_decoder::TaskDecoder::new(true).read(raw));
+            list(file, |raw| json_decoder::TaskDecoder::new(true).read(json_decoder::TaskEntry::parse(raw)?));
         }
         let config = json!({"ID": "a", "Version": {"Index": 7}, "CreatedAt": "2026-11-20T08:50:28.93124389Z",
         "Spec": {"Name": "pinnace.s.x.1", "Labels": {"pinnace.v": "1"}, "Data": "e30="}});

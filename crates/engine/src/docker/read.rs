@@ -1,6 +1,7 @@
 //! The read calls for nodes, services, tasks and the engine's info, in the core's types.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 
 use futures_util::FutureExt as _;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
@@ -14,7 +15,7 @@ use serde_json::{Value, from_slice};
 use super::client::{Docker, encoded, filters, strs};
 use super::error::DockerError;
 use super::json_decoder;
-use super::json_decoder::TaskDecoder;
+use super::json_decoder::{TaskDecoder, TaskEntry};
 use super::node_clocks::UndatedTask;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -111,16 +112,20 @@ impl Docker {
         };
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
         let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
-        let mut listed = entries(what, &body)?;
+        let mut listed = task_entries(what, &body)?;
         if matches!(which, TaskFilter::Running | TaskFilter::On(_)) {
-            listed.retain(|raw| !super::jobs::is_job_task(raw));
+            listed.retain(|entry| !entry.as_ref().is_some_and(|entry| super::jobs::is_job_template(entry.template())));
         }
-        let ApiListing { items, unreadable } = readable(what, listed, |raw| decoder.read(raw));
+        let ApiListing { items, unreadable } = readable(what, listed, |entry| decoder.read(entry?));
         let mut tasks = ApiListing { items: self.date_tasks(items).await, unreadable };
         keep_newest_of_slots(&mut tasks.items);
-        if let TaskFilter::History(ids) = which {
-            let templates = ids.iter().filter_map(|id| {
-                let task = endangered_task(tasks.items.iter().filter(|task| task.service == *id))?;
+        if matches!(which, TaskFilter::History(_)) {
+            let mut by_service: HashMap<&ServiceId, Vec<&Task>> = HashMap::new();
+            for task in &tasks.items {
+                by_service.entry(&task.service).or_default().push(task);
+            }
+            let templates = by_service.into_iter().filter_map(|(id, history)| {
+                let task = endangered_task(history.iter().copied())?;
                 Some((id, decoder.template_of(task)?))
             });
             self.held().rescue(templates, self.clock().now());
@@ -219,9 +224,18 @@ pub(super) fn entries<'a>(what: &str, body: &'a [u8]) -> Result<Vec<&'a RawValue
     Ok(entries.unwrap_or_default())
 }
 
+/// Splits a list of tasks into its entries, with `None` for each unreadable entry.
+fn task_entries<'a>(what: &str, body: &'a [u8]) -> Result<Vec<Option<TaskEntry<'a>>>, DockerError> {
+    match TaskEntry::parse_list(body) {
+        Some(list) => Ok(list),
+        None => Ok(entries(what, body)?.into_iter().map(TaskEntry::parse).collect()),
+    }
+}
+
 pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) -> Option<T>) -> ApiListing<T> {
     let all = entries.len();
-    let items: Vec<T> = entries.into_iter().filter_map(read).collect();
+    let mut items = Vec::with_capacity(all);
+    items.extend(entries.into_iter().filter_map(read));
     let odd = all - items.len();
     if odd > 0 {
         tracing::warn!(what, odd, all, "entries that cannot be read were left out");
@@ -270,7 +284,7 @@ mod tests {
     }
 
     fn task(raw: &RawValue) -> Option<Task> {
-        Some(TaskDecoder::new(true).read(raw)?.dated(ClockOffset::default(), &NodeClocks::default()))
+        Some(TaskDecoder::new(true).read(TaskEntry::parse(raw)?)?.dated(ClockOffset::default(), &NodeClocks::default()))
     }
 
     fn each<T>(what: &str, body: &[u8], read: impl Fn(&RawValue) -> Option<T>) -> Result<Vec<T>, DockerError> {
@@ -364,6 +378,28 @@ mod tests {
         assert_eq!(tasks[0].state, TaskState::Other("dreaming".into()));
         assert_eq!(each("x", b"null", |raw| json_decoder::node(raw, ClockOffset::default())).unwrap(), []);
         assert!(each("x", b"<html>", |raw| json_decoder::node(raw, ClockOffset::default())).is_err());
+    }
+
+    #[test]
+    fn a_list_of_tasks_reads_the_same_at_once_and_entry_by_entry() {
+        let captured = capture("A0-tasks-exit1.json");
+        for (body, is_read_at_once) in [
+            (captured.as_str(), true),
+            (r#"[null, {"ServiceID":"s"}, {"ID":"t","Slot":"x","Status":{"State":7,"ContainerStatus":null}}]"#, true),
+            (r#"[{"ID":"t","Status":{"State":"failed","ContainerStatus":"?"}}]"#, false),
+            (r#"[{"ID":"t","Status":null}, {"ID":"u","Status":{"State":"failed"}}]"#, false),
+            (r#"[7, {"ID":5}, {"ID":"t"}]"#, false),
+            ("null", false),
+        ] {
+            let body = body.as_bytes();
+            assert_eq!(TaskEntry::parse_list(body).is_some(), is_read_at_once);
+            let read = |entry: Option<TaskEntry<'_>>| TaskDecoder::new(true).read(entry?);
+            assert_eq!(
+                readable("x", task_entries("x", body).unwrap(), read),
+                listing("x", body, |raw| read(TaskEntry::parse(raw))).unwrap()
+            );
+        }
+        assert!(task_entries("x", br#"[{"ID":"t"}"#).is_err());
     }
 
     #[test]

@@ -54,8 +54,8 @@ impl<'a> LenientMember<'a> {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a"))]
-struct TaskJson<'a> {
+#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a, Status: Default + Deserialize<'de>"))]
+struct TaskJson<'a, Status> {
     #[serde(rename = "ID")]
     id: Option<String>,
     #[serde(rename = "ServiceID")]
@@ -66,9 +66,50 @@ struct TaskJson<'a> {
     created_at: LenientMember<'a>,
     updated_at: LenientMember<'a>,
     spec: LenientMember<'a>,
-    status: LenientMember<'a>,
+    status: Status,
     desired_state: LenientMember<'a>,
     version: LenientMember<'a>,
+}
+
+/// An entry in a list of tasks, split into its members.
+#[derive(Deserialize)]
+#[serde(transparent)]
+pub(in crate::docker) struct TaskEntry<'a>(
+    #[serde(borrow)] TaskJson<'a, TaskStatusJson<'a, Option<ContainerStatusJson<'a>>>>,
+);
+
+impl<'a> TaskEntry<'a> {
+    /// Parses a whole list in one pass, which is much faster than entry by entry. Returns `None` if any entry has an unexpected
+    /// form; use [`Self::parse`] on each entry then.
+    pub(in crate::docker) fn parse_list(body: &'a [u8]) -> Option<Vec<Option<Self>>> {
+        serde_json::from_str(str::from_utf8(body).ok()?).ok()
+    }
+
+    /// Parses one entry; `None` if it is unreadable. A status of an unexpected form counts as missing.
+    pub(in crate::docker) fn parse(raw: &'a RawValue) -> Option<Self> {
+        let TaskJson::<LenientMember<'a>> {
+            id,
+            service,
+            slot,
+            node,
+            created_at,
+            updated_at,
+            spec,
+            status,
+            desired_state,
+            version,
+        } = serde_json::from_str(raw.get()).ok()?;
+        let TaskStatusJson::<LenientMember<'a>> { timestamp, state, message, err, container_status, port_status } =
+            status.read().unwrap_or_default();
+        let container_status = container_status.read();
+        let status = TaskStatusJson { timestamp, state, message, err, container_status, port_status };
+        Some(Self(TaskJson { id, service, slot, node, created_at, updated_at, spec, status, desired_state, version }))
+    }
+
+    /// Returns the JSON of the task's template.
+    pub(in crate::docker) fn template(&self) -> &'a str {
+        self.0.spec.0.map_or("null", RawValue::get)
+    }
 }
 
 #[derive(Deserialize)]
@@ -78,13 +119,13 @@ struct VersionJson {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a"))]
-struct TaskStatusJson<'a> {
+#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a, Container: Default + Deserialize<'de>"))]
+struct TaskStatusJson<'a, Container> {
     timestamp: LenientMember<'a>,
     state: LenientMember<'a>,
     message: LenientMember<'a>,
     err: LenientMember<'a>,
-    container_status: LenientMember<'a>,
+    container_status: Container,
     port_status: LenientMember<'a>,
 }
 
@@ -172,14 +213,14 @@ impl<'a> TaskDecoder<'a> {
     }
 
     /// Reads a task; `None` if it is unreadable.
-    pub(in crate::docker) fn read(&mut self, raw: &'a RawValue) -> Option<UndatedTask> {
-        let body: TaskJson<'a> = serde_json::from_str(raw.get()).ok()?;
-        let text = body.spec.0.map_or("null", RawValue::get);
+    pub(in crate::docker) fn read(&mut self, entry: TaskEntry<'a>) -> Option<UndatedTask> {
+        let text = entry.template();
+        let TaskEntry(body) = entry;
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
         let TaskTemplate { image, editable_fields, reserved, restart_limit, rest, parts } = template.clone();
-        let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
+        let status = body.status;
         let state = TaskState::from(clean(&status.state.text()));
-        let container: Option<ContainerStatusJson<'a>> = status.container_status.read();
+        let container = status.container_status;
         let node = self.nodes.entry(body.node.text()).or_insert_with_key(|id| NodeId::from(&**id));
         let task = Task {
             id: body.id?,
@@ -237,9 +278,11 @@ mod tests {
         };
         let tasks = [task("1", "web:1"), task("2", "web:2"), task("3", "web:1"), task("4", "web:1")];
         let mut decoder = TaskDecoder::new(true);
-        let read: Vec<Task> = tasks.iter().filter_map(|task| Some(decoder.read(task)?.task)).collect();
+        let read: Vec<Task> =
+            tasks.iter().filter_map(|task| Some(decoder.read(TaskEntry::parse(task)?)?.task)).collect();
         assert_eq!(decoder.templates.len(), 2);
-        let alone: Vec<Task> = tasks.iter().filter_map(|task| Some(TaskDecoder::new(true).read(task)?.task)).collect();
+        let alone: Vec<Task> =
+            tasks.iter().filter_map(|task| Some(TaskDecoder::new(true).read(TaskEntry::parse(task)?)?.task)).collect();
         assert_eq!(read, alone);
         assert_eq!(
             read.iter().map(|task| task.image.as_str()).collect::<Vec<_>>(),
