@@ -446,6 +446,57 @@ mod tests {
         watched.stop().await;
     }
 
+    /// Returns an engine with 250 services that lack their task. With `is_stuck`, it never answers the first call for histories.
+    fn engine_in_outage(mut is_stuck: bool) -> FakeEngine {
+        let service = |at: usize| {
+            json!({"ID": format!("s{at:03}"), "Version": {"Index": 1}, "Spec": {"Name": format!("s{at:03}")},
+                "ServiceStatus": {"RunningTasks": 0, "DesiredTasks": 1}})
+        };
+        FakeEngine::new(move |call| match &call.path {
+            path if path.contains("/services?") => {
+                Reply::told(200, Value::from_iter((0..250).map(service)).to_string())
+            }
+            path if path.contains(r#"{"service":["#) && std::mem::take(&mut is_stuck) => Reply::Never,
+            path if path.contains("/tasks?") => Reply::told(200, "[]"),
+            _ => answer(call),
+        })
+    }
+
+    fn services_with_history(seen: &[Observation]) -> BTreeSet<&str> {
+        let histories = seen.iter().filter_map(|observation| match observation {
+            Observation::Tasks { service, .. } => Some(service.as_str()),
+            _ => None,
+        });
+        histories.collect()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_check_of_an_outage_reads_each_history_once() {
+        let server = engine_in_outage(false);
+        let watched = ObserverHarness::start(&server);
+        millis(500).await;
+        let seen = watched.seen();
+        let end = seen.iter().position(|observation| *observation == Observation::Checking(false)).unwrap();
+        assert_eq!(services_with_history(&seen[..end]).len(), 250);
+        let histories = seen.iter().filter(|observation| matches!(observation, Observation::Tasks { .. }));
+        assert_eq!(histories.count(), 250, "each is read once");
+        watched.stop().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_second_call_reads_the_histories_that_the_first_has_not_asked_for() {
+        let server = engine_in_outage(true);
+        let watched = ObserverHarness::start(&server);
+        millis(500).await;
+        // This makes a service of the first call due again.
+        watched.attention.send_modify(|attention| attention.in_view = ["s000".into()].into());
+        millis(100).await;
+        let seen = watched.seen();
+        assert_eq!(services_with_history(&seen).len(), 250 - SLICE);
+        assert!(!seen.contains(&Observation::Checking(false)));
+        watched.stop().await;
+    }
+
     #[tokio::test(start_paused = true)]
     async fn lists_by_the_clock() {
         let server = FakeEngine::new(answer);

@@ -45,6 +45,8 @@ enum CallKind {
     OnNode,
     NodeInView,
     Histories,
+    /// Histories too. While the first check has a backlog, the manager prepares one list while another is decoded.
+    NextHistories,
     Tickets,
     ChangeTicket,
     Open,
@@ -86,6 +88,10 @@ pub(super) struct Session<'a, F> {
     open: HeartbeatMonitor,
     calls: FuturesUnordered<BoxFuture<'a, (CallKind, Result<CallResult, DockerError>)>>,
     flying: BTreeSet<CallKind>,
+    /// The services that each call for histories in flight has asked for.
+    flying_histories: BTreeMap<CallKind, Vec<ServiceId>>,
+    /// Set if more histories were due than fitted into the last call.
+    has_history_backlog: bool,
     due: QueuedReads,
     /// The time at which the gathered events are handled.
     gather: Option<Instant>,
@@ -95,6 +101,8 @@ pub(super) struct Session<'a, F> {
     painted: (bool, bool),
     /// Set until the tasks of all services have been looked at once.
     is_checking: bool,
+    /// Set once a call for running tasks has ended.
+    has_listed_running: bool,
     ask: u64,
     /// The node of which all tasks are read, by id.
     node: Option<NodeId>,
@@ -126,6 +134,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             open: HeartbeatMonitor::new(),
             calls: FuturesUnordered::new(),
             flying: BTreeSet::new(),
+            flying_histories: BTreeMap::new(),
+            has_history_backlog: false,
             due: QueuedReads {
                 whole: [CallKind::Engine, CallKind::Nodes, CallKind::Services, CallKind::Tickets].into(),
                 ..QueuedReads::default()
@@ -136,6 +146,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             running_at: now,
             painted: (false, false),
             is_checking: true,
+            has_listed_running: false,
             ask,
             node: None,
             is_asked: false,
@@ -178,7 +189,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 self.launch();
             }
         }
-        let reads = [CallKind::Running, CallKind::NextSlice, CallKind::OnNode, CallKind::Histories];
+        let reads =
+            [CallKind::Running, CallKind::NextSlice, CallKind::OnNode, CallKind::Histories, CallKind::NextHistories];
         if !reads.iter().any(|kind| self.flying.contains(kind)) && std::mem::take(&mut self.is_checking) {
             (self.out)(Observation::Checking(false));
         }
@@ -360,9 +372,32 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 async move { docker.tasks(TaskFilter::On(&id)).await.map(CallResult::OnNode) },
             );
         }
-        if !self.flying.contains(&CallKind::Histories) && !self.due.histories.is_empty() {
-            let ids = self.notes.next_histories(&mut self.due.histories);
-            self.begin(CallKind::Histories, async move { histories_of(docker, &ids).await.map(CallResult::Histories) });
+        // The first list of running tasks makes failing services due again. In an outage, their histories would be read twice.
+        if !self.has_listed_running && self.due.histories.len() > SLICE {
+            return;
+        }
+        self.launch_histories(CallKind::Histories);
+        // Nobody waits for the later rounds, so they put less load on the managers.
+        if self.is_checking && self.has_history_backlog {
+            self.launch_histories(CallKind::NextHistories);
+        }
+    }
+
+    /// Starts a call for the next histories that are due, unless a call of this kind is in flight.
+    fn launch_histories(&mut self, kind: CallKind) {
+        if self.flying.contains(&kind) {
+            return;
+        }
+        // A service is never in two calls at once: the older answer could arrive last, and replace the newer one.
+        let in_flight = self.flying_histories.values().flatten();
+        let postponed: Vec<ServiceId> = in_flight.filter_map(|id| self.due.histories.take(id)).collect();
+        let ids = self.notes.next_histories(&mut self.due.histories);
+        self.has_history_backlog = !self.due.histories.is_empty();
+        self.due.histories.extend(postponed);
+        if !ids.is_empty() {
+            let docker = self.docker;
+            self.flying_histories.insert(kind, ids.clone());
+            self.begin(kind, async move { histories_of(docker, &ids).await.map(CallResult::Histories) });
         }
     }
 
@@ -374,6 +409,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
     /// Handles the result of a call, and passes it on as observations.
     fn hear(&mut self, (kind, news): (CallKind, Result<CallResult, DockerError>)) -> Result<(), SessionEnd> {
         self.flying.remove(&kind);
+        self.flying_histories.remove(&kind);
+        self.has_listed_running |= kind == CallKind::Running;
         let news = match news {
             Ok(news) => news,
             // An event reports an object that vanishes between two calls.
