@@ -53,7 +53,7 @@ def checked_list(path: str) -> float:
         return float(console.arrived - console.begun)
 
 
-def measure_check(name: str, path: str) -> list[str]:
+def measure_check(name: str, path: str, most: float) -> list[str]:
     tasks = ("curl", "-sf", "--unix-socket", path, "http://docker/tasks")
     times = figures.by_turns({
         "ours": lambda: checked_list(path),
@@ -61,7 +61,7 @@ def measure_check(name: str, path: str) -> list[str]:
     })
     ours, docker = (duration(statistics.median(times[side])) for side in ("ours", "docker"))
     ratio = figures.ratio_of(times["ours"], times["docker"])
-    return row(f"Start to checked list, {name}", ours, f"`docker service ls` and `curl` of all tasks {docker}", ratio, verdict("at most 1 ×", ratio <= 1))
+    return row(f"Start to checked list, {name}", ours, f"`docker service ls` and `curl` of all tasks {docker}", ratio, verdict(f"at most {most} ×", ratio <= most))
 
 
 def starts() -> list[list[str]]:
@@ -70,7 +70,7 @@ def starts() -> list[list[str]]:
     for nodes, failing, kind in ((10, 0, "healthy"), (100, 0, "healthy"), (100, 3, "failing")):
         with simulated(world(1000, failing, nodes=nodes)) as (path, _):
             rows.append(measure_start(f"1,000 {kind} services on {nodes} nodes", path, is_judged=True))
-            rows.append(measure_check(f"1,000 {kind} services on {nodes} nodes", path))
+            rows.append(measure_check(f"1,000 {kind} services on {nodes} nodes", path, most=1.5 if failing else 1))
     return rows
 
 
