@@ -419,7 +419,7 @@ pub enum Verb {
     /// Show what is wrong with a service or a node, the likely cause, and the next step
     #[command(after_help = help::WHY)]
     Why {
-        /// A service, a stack or a database; also STACK/SERVICE. Also takes a node
+        /// A service, a stack or a database; also STACK/SERVICE. Also takes a node. A stack gets its activity chart
         target: String,
         /// Also measure disks, and the tasks of other nodes, with a temporary service
         #[arg(long)]

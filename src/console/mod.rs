@@ -2,7 +2,6 @@
 //! recordings of the screen.
 
 mod change_runner;
-mod charset;
 mod cluster_task;
 mod effects;
 pub mod event_loop;

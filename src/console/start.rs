@@ -25,10 +25,11 @@ use super::cluster_task::ConsoleCluster;
 use super::effects::EffectRunner;
 use super::event_loop::{self, MsgSender};
 use super::fault::ConsoleFault;
+use super::layout_file;
 use super::screen_recorder::ScreenRecorder;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
-use super::{charset, layout_file};
+use crate::out::charset;
 use crate::{program_log, recorder};
 
 /// The arguments of the console.

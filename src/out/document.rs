@@ -1,7 +1,7 @@
 //! What a verb says to people: paragraphs and tables, which are laid out for their stream when they are printed.
 
 use pinnace_core::finding::{Finding, Severity};
-use pinnace_core::report::inspect::{LineTone, Section};
+use pinnace_core::report::inspect::Section;
 use pinnace_core::text::invocation::Invocation;
 
 use super::text::hanging;
@@ -90,14 +90,7 @@ impl Document {
         self.title(&section.title.to_uppercase());
         let mut table = Table::new(2, &[("", super::Fit::Cut), ("", super::Fit::Wrap)]);
         for line in &section.lines {
-            let tone = match line.tone {
-                LineTone::Bad => Tone::Bad,
-                LineTone::Warn => Tone::Warning,
-                LineTone::Good => Tone::Good,
-                LineTone::Quiet => Tone::Quiet,
-                LineTone::Plain => Tone::Plain,
-            };
-            table.row([Text::from(&line.key), tone.of(&*line.text)]);
+            table.row([Text::from(&line.key), Tone::from(line.tone).of(&*line.text)]);
         }
         self.table(table);
     }

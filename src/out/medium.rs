@@ -19,6 +19,8 @@ pub(crate) struct Medium {
     pub has_colour: bool,
     /// Set if a line can be drawn again.
     pub is_live: bool,
+    /// Set for a terminal that cannot show more than ASCII.
+    pub is_ascii: bool,
 }
 
 impl Medium {
@@ -31,7 +33,8 @@ impl Medium {
         let size = if is_terminal { crossterm::terminal::size().ok() } else { None };
         let columns = size.map(|(columns, _)| usize::from(columns)).filter(|columns| *columns > 0);
         let is_dumb = std::env::var_os("TERM").is_some_and(|name| name == "dumb");
-        Self { columns, has_colour: colours != ColorChoice::Never, is_live: columns.is_some() && !is_dumb }
+        let is_ascii = is_terminal && super::charset::is_ascii_only(|name| std::env::var(name).ok());
+        Self { columns, has_colour: colours != ColorChoice::Never, is_live: columns.is_some() && !is_dumb, is_ascii }
     }
 }
 
@@ -45,7 +48,7 @@ pub struct Transcript {
 impl Transcript {
     /// Stands for a terminal of this width, with colours.
     pub fn terminal(columns: usize) -> Self {
-        Self::new(Medium { columns: Some(columns), has_colour: true, is_live: true })
+        Self::new(Medium { columns: Some(columns), has_colour: true, is_live: true, is_ascii: false })
     }
 
     pub fn pipe() -> Self {

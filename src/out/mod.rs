@@ -1,5 +1,6 @@
 //! The output of verbs: text for people, JSON for programs. All of it reaches the standard streams through here.
 
+pub(crate) mod charset;
 mod document;
 mod medium;
 mod printer;

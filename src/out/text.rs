@@ -3,6 +3,7 @@
 use std::ops::Add;
 
 use anstyle::{AnsiColor, Style};
+use pinnace_core::report::inspect::LineTone;
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_tui::wrap::{end, middle, width};
@@ -57,6 +58,18 @@ impl Tone {
             rest = after;
         }
         prose + self.of(rest)
+    }
+}
+
+impl From<LineTone> for Tone {
+    fn from(tone: LineTone) -> Self {
+        match tone {
+            LineTone::Bad => Self::Bad,
+            LineTone::Warn => Self::Warning,
+            LineTone::Good => Self::Good,
+            LineTone::Quiet => Self::Quiet,
+            LineTone::Plain => Self::Plain,
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::reference::ImageRef;
+use pinnace_core::report::chart;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::Postmortem;
 use pinnace_core::swarm::{Checkup, GroupKey, Service};
@@ -142,6 +143,14 @@ impl Cluster {
         let wants =
             |world: &World, facts: &Facts| service_report::queries(world, facts, &named(world, services), attention);
         let _ = self.learn_rounds(world, facts, wants).await;
+    }
+
+    /// Reads what the activity chart of a stack needs. What cannot be read is shown as unread.
+    pub async fn learn_chart(&self, stack: &GroupKey, world: &mut World) {
+        let mut facts = Facts::default();
+        let _ = self.learn(&chart::task_queries(world, stack), world, &mut facts).await;
+        let logs = chart::log_query(world, stack, self.docker.clock().now());
+        let _ = self.learn(&[logs].into(), world, &mut facts).await;
     }
 
     /// Reads the logs of those of these services that run, and then what their errors call for. Each gets the time `limit`.
@@ -318,6 +327,9 @@ impl Cluster {
             }
             FactQuery::Logs(query) => {
                 Answer::Observed(self.observe_logs(query, Instant::now() + SLOW_LOGS).boxed().await)
+            }
+            FactQuery::ChartLogs(query) => {
+                seen(Observation::ChartLogs(Box::new(self.read_chart_logs(query).boxed().await)))
             }
             FactQuery::Usage(query) => seen(Observation::Usage(Box::new(Box::pin(self.usage(query)).await))),
             FactQuery::Checkup(task) => {

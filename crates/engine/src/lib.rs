@@ -3,6 +3,7 @@
 //!
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
+mod chart_logs;
 pub mod clock;
 pub mod cluster;
 pub mod credentials;

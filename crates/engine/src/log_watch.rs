@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use pinnace_core::diagnosis::cause::erring::{LogStanding, LogWatch, Purpose};
+use pinnace_core::diagnosis::log_watch::{LogStanding, LogWatch, Purpose};
 use pinnace_core::diagnosis::running_logs::lately_deployed;
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::image::registry::Facts;

@@ -55,6 +55,16 @@ impl Cluster {
         if let Some(lines_an_hour) = query.search {
             add_counts(&mut activity, log.search(lines_an_hour).boxed().await);
         }
+        Ok((self.add_quoted(activity, &task.id, parts).await?, is_cut))
+    }
+
+    /// Adds parts of a task's log to its activity. Their errors are quoted, which needs the task's spec for the mask.
+    pub(crate) async fn add_quoted(
+        &self,
+        mut activity: Activity,
+        task: &str,
+        parts: Vec<Counted>,
+    ) -> Result<Activity, Unread> {
         for mut part in parts {
             if !part.counter.finish() {
                 activity.add(part.into_activity(LogCounter::counts));
@@ -63,9 +73,9 @@ impl Cluster {
             let count = |variables: &[String], command: &[String]| {
                 part.into_activity(|counter| counter.quoted(variables, command))
             };
-            activity.add(self.docker.quote(&task.id, count).boxed().await.map_err(|fault| Unread::Fault(fault.why()))?);
+            activity.add(self.docker.quote(task, count).boxed().await.map_err(|fault| Unread::Fault(fault.why()))?);
         }
-        Ok((activity, is_cut))
+        Ok(activity)
     }
 
     /// Returns all tasks of the service if they could be listed, and what the earlier ones logged; `None` unless that is asked for.

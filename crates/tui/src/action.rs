@@ -27,7 +27,7 @@ actions! {
     // Actions for an engineer on call.
     Rollback, "rollback", "roll back", "Plans a rollback to what worked before; while a change runs, rolls it back at once.";
     Candidates, "candidates", "revisions", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
-    Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
+    Why, "why", "why", "Opens the activity chart of this stack. For a service with a pending task, shows what each node lacks and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
     PickImage, "pick-image", "image", "Opens the list of this service's images. Choose or type one to plan the update.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
@@ -190,6 +190,7 @@ named! {
         Change, "change", "A change: running, unfinished or ended.";
         History, "history", "The history of changes.";
         Candidates, "candidates", "The list of images with the revisions of a service, until you type; and the releases of a stack.";
+        Activity, "activity", "The activity chart of a stack, with its events.";
         Usage, "usage", "What services and nodes use of CPU, memory and disk.";
         Outdated, "outdated", "The refresh plan: all services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";

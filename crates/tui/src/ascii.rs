@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 
 /// The characters that views use, each with the one that stands for them.
-const STAND_INS: [(&str, char); 21] = [
+const STAND_INS: [(&str, char); 22] = [
     ("╭╮╰╯├┤✓", '+'),
     ("─–—·∅", '-'),
     ("│┆", '|'),
@@ -23,6 +23,7 @@ const STAND_INS: [(&str, char); 21] = [
     ("▁", '_'),
     ("▂", '.'),
     ("▃▄", ':'),
+    ("↻", '@'),
     ("µ", 'u'),
     ("\u{a0}", ' '),
 ];
@@ -34,7 +35,7 @@ fn stand_in(c: char) -> char {
     STAND_INS.iter().find(|(all, _)| all.contains(c)).map_or('?', |(_, plain)| *plain)
 }
 
-pub(crate) fn text(text: &str) -> String {
+pub fn text(text: &str) -> String {
     text.chars().map(stand_in).collect()
 }
 

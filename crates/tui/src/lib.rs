@@ -7,7 +7,7 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods, clippy::disallowed_types))]
 pub mod action;
 pub mod app;
-mod ascii;
+pub mod ascii;
 mod clipboard;
 pub mod config;
 pub mod dialogs;

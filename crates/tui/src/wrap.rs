@@ -117,6 +117,8 @@ pub(crate) fn cut_error(text: &str, most: usize) -> String {
     while width(rest) > most
         && let Some((_, message)) = rest.split_once(": ")
         && width(message) > most / 3
+        // A colon within parentheses, as in `(110: Connection timed out)`, ends no prefix.
+        && message.find(')').is_none_or(|closing| message[..closing].contains('('))
     {
         rest = message;
     }
@@ -132,6 +134,7 @@ mod tests {
         for (error, expected) in [
             ("KeyError: 'PAY_KEY'", "KeyError: 'PAY_KEY'"),
             ("psycopg2.OperationalError: FATAL: password authentication failed", "password authentication failed"),
+            ("upstream timed out (110: Connection timed out)", "upstream timed …tion timed out)"),
             ("cannot read the settings of the payment provider: EOF", "cannot read the…t provider: EOF"),
         ] {
             assert_eq!(cut_error(error, 31), expected);

@@ -93,7 +93,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
                 format!("{}: still in trouble after the rollback", step.named(naming)),
             );
         }
-        lines.extend(diagnosis.iter().flat_map(|found| Diagnosis { next: None, ..(*found).clone() }.lines()));
+        lines.extend(diagnosis.iter().flat_map(|found| found.lines()));
         document.labelled(6, &lines);
     }
     if !is_logged(session) {

@@ -2,10 +2,12 @@
 
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::diagnosis::{Diagnosis, NextStep, ServiceReport};
+use pinnace_core::history::DockerRollback;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::report::incidents::Incident;
-use pinnace_core::report::summary::Condition;
+use pinnace_core::report::summary::{Condition, Status, old_version};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::world::World;
 
 use crate::cli::connect::session::Session;
@@ -36,9 +38,24 @@ pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String,
     diagnosed.map(|report| (report.service.name.clone(), report.into_diagnosis())).collect()
 }
 
+/// Adds the state of a service, with its symptom.
+pub fn add_headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
+    let Some(health) = world.health(&service.id) else { return };
+    let status = Status::of(world, service);
+    let state = tone(status.condition).of(status.word);
+    let tasks = format!(", {}/{} tasks run", health.running, health.desired);
+    document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);
+    let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
+    for line in
+        diagnosis.map(|found| found.symptom.clone()).into_iter().chain(old_version(world, service)).chain(rollback)
+    {
+        document.paragraph("  ", line);
+    }
+}
+
 /// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.
 pub fn add(document: &mut Document, diagnosis: &Diagnosis, facts: &[(&'static str, String)]) {
-    let causes = Diagnosis { next: None, ..diagnosis.clone() }.cause_lines();
+    let causes = diagnosis.cause_lines();
     document.labelled(INDENT, &[&diagnosis.log_lines(), facts, &causes].concat());
     add_next(document, diagnosis.next.as_ref());
 }

@@ -8,6 +8,7 @@ pub mod measure;
 pub(super) mod node_conditions;
 pub(super) mod returned;
 pub(super) mod show_pins;
+mod stack_text;
 pub(super) mod status;
 mod status_text;
 pub(super) mod tasks;

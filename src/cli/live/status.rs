@@ -122,7 +122,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     if json {
         session.out.json(&status);
     } else {
-        status_text::print(&session, &status, &conditions, &world, only);
+        status_text::print(&session, &status, &conditions, &world, &facts, only);
     }
     let trouble = world.services.values().filter(|service| is_shown(service));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());

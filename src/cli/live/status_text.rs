@@ -38,6 +38,7 @@ pub(super) fn print(
     status: &StatusOutput,
     conditions: &[String],
     world: &World,
+    facts: &Facts,
     only: Option<&GroupKey>,
 ) {
     let now = session.cluster.docker.clock().now();
@@ -70,7 +71,7 @@ pub(super) fn print(
     for missing in &status.unreadable {
         document.paragraph(Tone::Warning.of("! "), missing);
     }
-    add_problems(&mut document, session, world, &rows);
+    add_problems(&mut document, session, world, facts, &rows);
     session.out.print(&document);
 
     if let Some(limit) = &status.degraded {
@@ -196,14 +197,14 @@ fn node_verdict(nodes: &[StatusNode]) -> Text {
 }
 
 /// Adds each incident once, at the place of the service that is blamed, and the failures that are over.
-fn add_problems(document: &mut Document, session: &Session, world: &World, rows: &[(&Service, &StatusService)]) {
-    let reports = rows.iter().map(|(service, row)| ServiceReport {
-        service,
-        diagnosis: row.diagnosis.clone(),
-        concerns: row.concerns.clone(),
-        next: row.next.clone(),
-    });
-    let reports: Vec<ServiceReport<'_>> = reports.collect();
+fn add_problems(
+    document: &mut Document,
+    session: &Session,
+    world: &World,
+    facts: &Facts,
+    rows: &[(&Service, &StatusService)],
+) {
+    let reports: Vec<_> = rows.iter().map(|(service, _)| ServiceReport::of(world, facts, service)).collect();
     let incidents = incidents(world, &reports);
     let others = incidents.iter().flat_map(|incident| incident.alike.iter().chain(&incident.affected));
     let others: BTreeSet<_> = others.map(|report| &report.service.id).collect();
@@ -216,14 +217,15 @@ fn add_problems(document: &mut Document, session: &Session, world: &World, rows:
             for concern in &row.concerns {
                 document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
             }
-            Circumstances::of(world, &Facts::default(), service).brief_lines(session.cluster.docker.clock().now())
+            Circumstances::of(world, facts, service, &report.attribution)
+                .brief_lines(session.cluster.docker.clock().now())
         } else {
             add_symptom(document, session, world, service, row)
         };
         // Of a service that looks healthy, only what happened to it shows why it is blamed.
         if report.fails() && !world.state(&service.id).is_trouble() {
             let now = session.cluster.docker.clock().now();
-            lines.extend(Circumstances::of(world, &Facts::default(), service).brief_lines(now));
+            lines.extend(Circumstances::of(world, facts, service, &report.attribution).brief_lines(now));
         }
         let incident = incidents.iter().find(|incident| incident.head.service.id == service.id);
         lines.extend(incident.map(diagnoses::other_services).unwrap_or_default());

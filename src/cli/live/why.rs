@@ -9,17 +9,17 @@ use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
 use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check, rejections, running_logs};
-use pinnace_core::history::{DockerRollback, TargetSearch};
+use pinnace_core::history::TargetSearch;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
+use pinnace_core::report::chart::Chart;
 use pinnace_core::report::incidents::{Incident, incidents};
 use pinnace_core::report::node_report::{describe_moves, node_report};
-use pinnace_core::report::summary::{Status, old_version};
 use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::usage::UsageQuery;
-use pinnace_core::swarm::{GroupKey, Node, NodeState, Service, TaskState};
+use pinnace_core::swarm::{GroupKey, GroupKind, Node, NodeState, Service, TaskState};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::name_list::{counted, join_names, plural};
 use pinnace_core::text::sentence::statement;
@@ -29,6 +29,7 @@ use pinnace_core::wire::v1::{
 };
 use pinnace_core::world::{World, selector};
 
+use super::stack_text::{self, Paragraphs};
 use super::{databases, diagnoses, measure, node_conditions, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
@@ -60,6 +61,10 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let is_meant = |service: &Service| GroupKey::of(service) == group && scope.holds(service);
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
+    let is_stack = scope == Scope::Group && group.kind == GroupKind::Stack;
+    if is_stack {
+        session.cluster.learn_chart(&group, &mut world).await;
+    }
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
     // Only its earlier tasks show whether nodes reject a service that runs.
     let piled_up =
@@ -96,14 +101,20 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let ids: Vec<_> = services.iter().map(|service| service.id.clone()).collect();
     session.cluster.learn_causes(&ids, Attention::All, &mut world, &mut facts).await;
     let now = session.cluster.docker.clock().now();
-    let checks =
-        futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
+    let suspects = services.iter().filter_map(|service| health_check::suspect(&world, service));
+    let checkups = suspects.map(|task| FactQuery::Checkup(task.id.clone())).collect();
+    session.cluster.learn(&checkups, &mut world, &mut facts).await?;
+    let checks: Vec<_> = services.iter().map(|service| health_check(&session, &world, &facts, service)).collect();
     let (mut views, mut is_wrong) = (Vec::new(), false);
     let (mut document, mut hinted) = (Document::default(), BTreeSet::new());
+    let (chart, mut paragraphs) = (is_stack.then(|| Chart::of(&world, &group, now)), Paragraphs::default());
+    if let Some(chart) = &chart {
+        stack_text::add_chart(&mut document, &session, chart);
+    }
     let reports: Vec<_> = services.iter().map(|service| ServiceReport::of(&world, &facts, service)).collect();
     let incidents = incidents(&world, &reports);
     for (report, check) in reports.iter().zip(&checks) {
-        let ServiceReport { service, mut diagnosis, concerns, next } = report.clone();
+        let ServiceReport { service, mut diagnosis, concerns, next, .. } = report.clone();
         let placement = diagnose(&world, service);
         let waits = !placement.pending.is_empty() || placement.has_no_node;
         is_wrong |= waits || report.has_failing_tasks(&world);
@@ -119,21 +130,24 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             Some(found) if is_in_table => found.next.clone(),
             _ => next,
         };
-        let is_of = |incident: &&Incident<'_, '_>| {
-            incident.alike.iter().chain([&incident.head]).any(|blamed| blamed.service.id == service.id)
-        };
-        let shared = incidents.iter().filter(|incident| !incident.alike.is_empty()).find(is_of);
-        // Services with one cause have one step.
-        let hint = shared
-            .map_or(&next, |incident| &incident.next)
-            .clone()
-            .filter(|hint| hint.command.is_none() || hinted.insert(hint.line()));
-        let circumstances = Circumstances::of(&world, &facts, service);
-        document.gap();
-        if !(waits && is_in_table) {
-            headline(&mut document, &world, service, diagnosis.as_ref());
+        let circumstances = Circumstances::of(&world, &facts, service, &report.attribution);
+        let led = incidents.iter().find(|incident| incident.head.service.id == service.id);
+        if waits && is_in_table {
+            document.gap();
+        } else if let (true, Some(incident)) = (is_stack, led) {
+            paragraphs.add(&mut document, &world, incident, &circumstances, check);
+        } else if !is_stack || adds_to_chart(report, check) {
+            let is_of = |incident: &&Incident<'_, '_>| {
+                incident.alike.iter().chain([&incident.head]).any(|blamed| blamed.service.id == service.id)
+            };
+            let shared = incidents.iter().filter(|incident| !incident.alike.is_empty()).find(is_of);
+            // Services with one cause have one step.
+            let hint = shared.map_or(&next, |incident| &incident.next).clone();
+            let hint = hint.filter(|hint| hint.command.is_none() || hinted.insert(hint.line()));
+            document.gap();
+            diagnoses::add_headline(&mut document, &world, service, diagnosis.as_ref());
             let found = Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() };
-            let around = circumstances.clone().beside_suspects(&found.suspects).lines(now);
+            let around = if is_stack { circumstances.lines_beside_chart() } else { circumstances.lines(now) };
             diagnoses::add(&mut document, &found, &[check.clone(), around].concat());
         }
         add_placement(&mut document, service, &placement);
@@ -142,9 +156,9 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let meant: Vec<&Service> = meant.iter().filter_map(|id| world.services.get(id)).collect();
     let unread_logs = running_logs::unread(&world, meant.iter().copied());
     if json {
-        session.out.json(&WhyOutput { services: views, node: None, unread_logs });
+        session.out.json(&WhyOutput { services: views, chart, node: None, unread_logs });
     } else {
-        if views.is_empty() {
+        if views.is_empty() && !is_stack {
             session.out.success(&format!("no service of {} is in trouble", group.name));
         }
         document.gap();
@@ -157,6 +171,14 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         session.out.print(&document);
     }
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
+}
+
+/// Returns whether a service that is part of no incident still has something to say that the chart does not show: a health check that
+/// has yet to pass, a next step, or the cause of failures that are over.
+fn adds_to_chart(report: &ServiceReport<'_>, check: &[(&str, String)]) -> bool {
+    let has_cause =
+        report.diagnosis.iter().flat_map(|found| &found.suspects).any(|suspect| suspect.kind != SuspectKind::Unknown);
+    !report.is_wrong() && (has_cause || report.next.is_some() || !check.is_empty())
 }
 
 /// Names the running services of which it is not known whether they are at their limits.
@@ -175,26 +197,10 @@ fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
     top::add_nodes(document, &list.nodes);
 }
 
-fn headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
-    let Some(health) = world.health(&service.id) else { return };
-    let status = Status::of(world, service);
-    let state = diagnoses::tone(status.condition).of(status.word);
-    let tasks = format!(", {}/{} tasks run", health.running, health.desired);
-    document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);
-    let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
-    for line in
-        diagnosis.map(|found| found.symptom.clone()).into_iter().chain(old_version(world, service)).chain(rollback)
-    {
-        document.paragraph("  ", line);
-    }
-}
-
 /// Returns the lines about the health check that may explain a service's trouble.
-async fn health_check(session: &Session, world: &World, service: &Service) -> Vec<(&'static str, String)> {
-    match health_check::suspect(world, service) {
-        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task, session.config.settings.shell_host()),
-        None => Vec::new(),
-    }
+fn health_check(session: &Session, world: &World, facts: &Facts, service: &Service) -> Vec<(&'static str, String)> {
+    let checked = health_check::suspect(world, service).and_then(|task| Some((task, facts.checkup(&task.id)?)));
+    checked.map(|(task, checkup)| checkup.lines(world, task, session.config.settings.shell_host())).unwrap_or_default()
 }
 
 /// Prints what fails on a node, and what became of its tasks if it was drained or is down.
@@ -214,6 +220,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
     if json {
         out.json(&WhyOutput {
             services: Vec::new(),
+            chart: None,
             unread_logs: Vec::new(),
             node: Some(WhyNode { diagnosis, ..WhyNode::new(&node.hostname, &report) }),
         });

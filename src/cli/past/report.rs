@@ -6,7 +6,9 @@ use futures_util::future::join_all;
 use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
-use pinnace_core::report::handover::{Handover, Period, ailing, last_crash, restarted, services, troubled};
+use pinnace_core::report::handover::{
+    Handover, Period, ailing, charted_stacks, last_crash, restarted, services, troubled,
+};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::logs::parse_since;
 use pinnace_core::swarm::{GroupKey, Service, Task};
@@ -45,6 +47,9 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let facts = diagnoses::read(&session, &mut world, &ids).await;
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;
+    for stack in charted_stacks(&world, only) {
+        session.cluster.learn_chart(&stack, &mut world).await;
+    }
     let period = Period::until(clock.now(), since, offset());
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs);
     if args.logs {

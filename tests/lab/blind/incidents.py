@@ -230,7 +230,8 @@ def erring_for_its_server(stack: Stack) -> Truth:
     checkout, redis = checkout_with_redis(stack)
     stack.run_well(checkout)
     stack.update(redis, "--image", stack.image("redis", redis_conf="port 6380"))
-    return Truth(checkout, "service", UNREACHABLE, redis, keeps_running=True)
+    # Only the timing links a running client to the deploy of its server.
+    return Truth(checkout, "unknown", UNREACHABLE, keeps_running=True)
 
 
 def erring_for_its_data(stack: Stack) -> Truth:

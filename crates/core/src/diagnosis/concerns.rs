@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::NextStep;
-use super::cause::erring::{Erring, describe_stopped, stopped_work};
-use super::next_step::{free_space, step};
+use super::log_facts::{describe_stopped, stopped_work};
+use super::remedy::{double_memory, free_space, step};
+use super::{Attribution, NextStep};
 use crate::history::evidence;
 use crate::image::registry::FactQuery;
 use crate::pins;
@@ -47,6 +47,10 @@ impl ConcernKind {
             Self::RefusesRequests => "refusing",
             Self::Silent => "silent",
         }
+    }
+
+    pub(super) fn is_limit(self) -> bool {
+        matches!(self, Self::MemoryLimit | Self::CpuLimit)
     }
 
     /// Returns whether it is a symptom that the log shows, and not something that the service lacks.
@@ -163,22 +167,23 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
     let Some(usage) = world.service_usage(&service.id) else { return all };
     let name = &service.name;
     let memory = usage.memory(service.memory_limit);
-    if memory.is_at_limit {
-        let next = step("raise the memory limit", Command::Set(name.clone(), vec![Flag::LimitMemory]));
+    if let Some(limit) = service.memory_limit.filter(|_| memory.is_at_limit) {
+        let next = double_memory(service, limit);
         all.push(Concern::new(ConcernKind::MemoryLimit, &format!("is near its memory limit ({})", memory.text), next));
     }
     let cpu = usage.cpu(service.cpu_limit);
-    if cpu.is_at_limit {
-        let next = step("raise the CPU limit", Command::Set(name.clone(), vec![Flag::LimitCpu]));
+    if let Some(limit) = service.cpu_limit.filter(|_| cpu.is_at_limit) {
+        let next =
+            step("double the CPU limit", Command::Set(name.clone(), vec![Flag::LimitCpu(limit.saturating_mul(2))]));
         all.push(Concern::new(ConcernKind::CpuLimit, &format!("is at its CPU limit ({})", cpu.text), next));
     }
     all
 }
 
 fn errors(world: &World, service: &Service) -> Option<Concern> {
-    let erring = Erring::of(world, service)?;
-    let text = erring.with_origin(&format!("logs errors: {}", erring.describe()));
-    Some(Concern::new(ConcernKind::LogsErrors, &text, erring.next()))
+    let attribution = Attribution::of_errors(world, service)?;
+    let text = attribution.with_origin(&format!("logs errors: {}", attribution.error?.describe()));
+    Some(Concern::new(ConcernKind::LogsErrors, &text, attribution.remedy?.step(world, service)?))
 }
 
 fn lost_work(world: &World, service: &Service) -> Option<Concern> {

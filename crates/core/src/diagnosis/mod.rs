@@ -1,20 +1,24 @@
-//! Reports on what is wrong and why. They plan nothing.
+//! What is wrong with a service, and why. Start with `service_report`, which joins the other modules. Nothing here makes a plan.
 
+pub(crate) mod calls;
 pub mod cause;
 pub mod circumstances;
 pub mod concerns;
 pub mod health_check;
 pub mod last_words;
+pub mod log_facts;
+pub mod log_watch;
 mod model;
-mod next_step;
 pub mod placement;
 pub mod rejections;
+mod remedy;
 pub mod running_logs;
 pub mod service_report;
 pub mod spread;
 
+pub use cause::Attribution;
 pub use model::{Diagnosis, DiagnosisSuspect, SuspectKind};
-pub use next_step::NextStep;
+pub use remedy::{NextStep, Remedy};
 pub use service_report::ServiceReport;
 
 /// The most other services that are looked at for one service.

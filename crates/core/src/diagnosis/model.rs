@@ -1,6 +1,6 @@
 //! A diagnosis, as `why`, `status` and a failed change print it.
 
-use super::next_step::NextStep;
+use super::remedy::NextStep;
 use serde::{Deserialize, Serialize};
 
 /// What is wrong with a service or a node, why, and what to do.
@@ -73,13 +73,17 @@ impl DiagnosisSuspect {
         format!("{}: {}", if self.is_likely() { "likely cause" } else { "cause" }, self.text)
     }
 
+    fn with_reason(&self) -> String {
+        format!("{}. {}", self.text, self.reason).trim_end().to_owned()
+    }
+
     pub fn is_likely(&self) -> bool {
         !self.is_certain && self.kind != SuspectKind::Unknown
     }
 }
 
 impl Diagnosis {
-    /// Returns all but the symptom as labelled lines. One without a label continues the line before.
+    /// Returns its log, its suspects and its victims as labelled lines. One without a label continues the line before.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         [self.log_lines(), self.cause_lines()].concat()
     }
@@ -94,20 +98,35 @@ impl Diagnosis {
             .collect()
     }
 
+    /// Returns the lines about its suspects and its victims, the most important first.
     pub fn cause_lines(&self) -> Vec<(&'static str, String)> {
-        let mut lines = Vec::new();
-        for (at, suspect) in self.suspects.iter().enumerate() {
-            let (label, lead) = match at {
-                0 => ("cause", if suspect.is_likely() { "likely: " } else { "" }),
-                _ => (if suspect.is_certain { "also" } else { "possible" }, ""),
-            };
-            lines.push((label, format!("{lead}{}. {}", suspect.text, suspect.reason).trim_end().to_owned()));
-        }
-        if !self.victims.is_empty() {
-            lines.push(("affects", crate::text::name_list::join_names(&self.victims, 8)));
-        }
-        lines.extend(self.next.as_ref().map(|next| ("next", next.to_string())));
+        self.suspect_lines().into_iter().chain(self.describe_victims().map(|victims| ("affects", victims))).collect()
+    }
+
+    pub fn suspect_lines(&self) -> Vec<(&'static str, String)> {
+        let mut lines = Vec::from_iter(self.describe_cause().map(|cause| ("cause", cause)));
+        lines.extend(self.further_causes(true).map(|cause| ("also", cause)));
+        lines.extend(self.further_causes(false).map(|cause| ("possible", cause)));
         lines
+    }
+
+    /// Describes the first suspect, with the reason for it.
+    pub fn describe_cause(&self) -> Option<String> {
+        let first = self.suspects.first()?;
+        Some(format!("{}{}", if first.is_likely() { "likely: " } else { "" }, first.with_reason()))
+    }
+
+    /// Describes the other suspects: either those that are proven, or those that are not.
+    pub fn further_causes(&self, is_certain: bool) -> impl Iterator<Item = String> {
+        self.suspects
+            .iter()
+            .skip(1)
+            .filter(move |suspect| suspect.is_certain == is_certain)
+            .map(DiagnosisSuspect::with_reason)
+    }
+
+    pub fn describe_victims(&self) -> Option<String> {
+        (!self.victims.is_empty()).then(|| crate::text::name_list::join_names(&self.victims, 8))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::next_step::{advice, step};
+use super::remedy::{advice, step};
 use super::{Diagnosis, DiagnosisSuspect, NextStep, SuspectKind};
 use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts, LookupError, is_answered};

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::cause::{self, diagnose};
 use super::concerns::{self, Concern, ConcernKind};
-use super::next_step::{mend_root, step};
+use super::remedy::step;
 use super::running_logs::BUDGET;
-use super::{Diagnosis, NEIGHBOURS, NextStep, circumstances, rejections};
+use super::{Attribution, Diagnosis, NEIGHBOURS, NextStep, Remedy, circumstances, rejections};
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::{GroupKey, HealthState, Service};
 use crate::text::command::Command;
@@ -19,14 +19,26 @@ pub struct ServiceReport<'a> {
     /// `None` if it is well, had no failure lately, and no other fails for it.
     pub diagnosis: Option<Diagnosis>,
     pub concerns: Vec<Concern>,
+    /// Who is blamed for its crashes, or else for its logged errors. The remedy also takes the concerns into account.
+    pub attribution: Attribution<'a>,
+    /// That remedy in words.
     pub next: Option<NextStep>,
 }
 
 impl<'a> ServiceReport<'a> {
-    pub fn of(world: &World, facts: &Facts, service: &'a Service) -> Self {
-        let diagnosis = diagnose(world, facts, service);
-        let next = next_step(world, service, diagnosis.as_ref()).map(|next| cause::with_peers(world, service, next));
-        Self { service, diagnosis, concerns: concerns::of(world, service), next }
+    pub fn of(world: &'a World, facts: &Facts, service: &'a Service) -> Self {
+        let (mut diagnosis, crashes) = diagnose(world, facts, service).unzip();
+        let (crashes, errors) = (crashes.unwrap_or_default(), Attribution::of_errors(world, service));
+        if let Some(diagnosis) = &mut diagnosis {
+            diagnosis.next = crashes.remedy.as_ref().and_then(|remedy| remedy.step(world, service));
+        }
+        let concerns = concerns::of(world, service);
+        let logged = errors.as_ref().and_then(|errors| errors.remedy.clone());
+        let remedy = choose_remedy(world, service, &concerns, crashes.remedy.clone(), logged);
+        let remedy = remedy.map(|remedy| cause::with_peers(world, remedy));
+        let next = remedy.as_ref().and_then(|remedy| remedy.step(world, service));
+        let blamed = errors.filter(|_| !world.state(&service.id).is_trouble()).unwrap_or(crashes);
+        Self { service, diagnosis, concerns, attribution: blamed.with_remedy(remedy), next }
     }
 
     /// Returns its diagnosis with the step of the whole report. One that runs may have a next step too.
@@ -37,6 +49,12 @@ impl<'a> ServiceReport<'a> {
     /// Returns whether it is in trouble, or why others are.
     pub fn fails(&self) -> bool {
         self.diagnosis.as_ref().is_some_and(|diagnosis| diagnosis.is_wrong)
+    }
+
+    /// Says what is blamed for its present trouble or its logged errors, and why.
+    pub fn describe_cause(&self) -> Option<String> {
+        let of_tasks = self.diagnosis.as_ref().filter(|found| found.is_wrong).and_then(Diagnosis::describe_cause);
+        of_tasks.or_else(|| self.attribution.describe_error_cause())
     }
 
     /// Returns whether tasks fail: its own, or those of another service because of it. Logged errors change no exit code.
@@ -52,41 +70,47 @@ impl<'a> ServiceReport<'a> {
     }
 
     /// Returns whether anything is wrong with it now, also if its tasks run.
-    pub(crate) fn is_wrong(&self) -> bool {
+    pub fn is_wrong(&self) -> bool {
         self.fails() || !self.concerns.is_empty()
     }
 }
 
-/// Returns what to do about a service. The remedy for a known cause comes first; then what it lacks itself, then what its server lacks, and then its log.
-fn next_step(world: &World, service: &Service, diagnosis: Option<&Diagnosis>) -> Option<NextStep> {
+/// Chooses between the remedies for a service's failed tasks, for what it or its servers lack, and for its logged errors, in that order.
+/// To read a log comes last.
+fn choose_remedy(
+    world: &World,
+    service: &Service,
+    own: &[Concern],
+    crashes: Option<Remedy>,
+    errors: Option<Remedy>,
+) -> Option<Remedy> {
     if matches!(world.state(&service.id), HealthState::Held | HealthState::HeldLong)
         && let Some(open) = world.history(&GroupKey::of(service)).unfinished()
     {
-        return Some(step("continue or roll back its canary", Command::Resume(open.ticket.name(), Vec::new())));
+        return Some(step("continue or roll back its canary", Command::Resume(open.ticket.name(), Vec::new())).into());
     }
-    let diagnosed = diagnosis.and_then(|found| found.next.clone());
-    if diagnosed.as_ref().is_some_and(|next| !matches!(next.command, Some(Command::Logs(_)))) {
-        return diagnosed;
+    if crashes.as_ref().is_some_and(|remedy| !remedy.only_reads_log()) {
+        return crashes;
     }
 
-    let mut all = concerns::of(world, service);
+    let mut lacks = own.to_vec();
     if let Some(error) = world.recurring_error(&service.id) {
-        all.extend(world.named_in(service, &error.words).into_iter().flat_map(|server| concerns::of(world, server)));
+        lacks.extend(world.named_in(service, &error.words).into_iter().flat_map(|server| concerns::of(world, server)));
     }
-    if diagnosed.is_some() || !all.is_empty() {
+    if crashes.is_some() || !own.is_empty() {
         // The errors about an empty database name tables, and no host.
         let of_servers = world.used_by(service).take(NEIGHBOURS).flat_map(|server| concerns::of(world, server));
-        all.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
+        lacks.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
     }
-    let lack = all.iter().find(|concern| !concern.kind.is_from_log());
-    let for_clients = || {
-        let remedy = cause::causes(world).roots.get(&service.id)?.remedy.clone()?;
-        Some(mend_root(&service.name, Some(remedy)))
-    };
-    let own = all.first().map(|concern| concern.next.clone());
-    let is_remedy = |next: &NextStep| !matches!(next.command, Some(Command::Logs(_)));
-    let remedy = lack.map(|concern| concern.next.clone()).or(diagnosed).or(own.clone().filter(is_remedy));
-    remedy.or_else(for_clients).or(own)
+    // A release that needs more than its limits is rolled back before it gets higher ones.
+    let is_release_blamed = matches!(errors, Some(Remedy::RollBack(_)));
+    let counts = |kind: ConcernKind| !(kind.is_from_log() || (is_release_blamed && kind.is_limit()));
+    let lack = lacks.into_iter().find(|concern| counts(concern.kind)).map(|concern| Remedy::Other(concern.next));
+
+    let undo = cause::causes(world).roots.get(&service.id).and_then(|root| root.undo);
+    let for_clients = undo.map(|undo| Remedy::for_root(service, Some(undo)));
+    let own_log = (!own.is_empty()).then(|| Remedy::ReadLog(service.id.clone()));
+    [lack, crashes, errors, for_clients, own_log].into_iter().flatten().min_by_key(Remedy::only_reads_log)
 }
 
 /// Of which services the failures are looked into.

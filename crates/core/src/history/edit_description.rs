@@ -1,10 +1,8 @@
 //! The words for what other tools did to services, for verbs and screens.
 
-use std::collections::BTreeMap;
-
 use crate::journal::ServiceAction;
 use crate::plan::counted_replicas;
-use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, PartReference, REPLICAS, SpecDifference, SpecPart};
+use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SettingChange, SpecDifference, SpecPart};
 use crate::text::clean;
 
 /// The most names that are listed for one field.
@@ -69,6 +67,12 @@ pub fn field_word(path: &str) -> &str {
     known.unwrap_or_else(|| path.rsplit('/').next().unwrap_or_default())
 }
 
+/// Like [`part_words`], but with the values of settings that have no name: `resources` and `memory 64 MiB → 1 GiB`.
+pub(crate) fn part_with_values(part: &PartDifference<'_>) -> (String, String) {
+    let (word, name) = part_words(part);
+    (word, name + &SettingChange::describe_all(&part.settings()))
+}
+
 /// Returns the word for a part, and its name: `environment` and `DB_URL`, `secret` and `db_pw_v2 → v3`.
 pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
     let PartKey { path, name } = part.key;
@@ -83,20 +87,6 @@ pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
         [None, None] => name.clone(),
     };
     (clean(word), name)
-}
-
-/// Describes the limits and reservations that differ: `memory 64 MiB → 1 GiB`. Empty for any other part.
-pub(crate) fn changed_amounts(part: &PartDifference<'_>) -> String {
-    let mut amounts = BTreeMap::new();
-    for (side, spec) in [part.from, part.to].into_iter().enumerate() {
-        for reference in spec.into_iter().flat_map(|spec| &spec.references) {
-            if let PartReference::Amount { of, text } = reference {
-                amounts.entry(of).or_insert(["none"; 2])[side] = text;
-            }
-        }
-    }
-    let changed = amounts.into_iter().filter(|(_, [from, to])| from != to);
-    changed.map(|(of, [from, to])| format!("{of} {from} → {to}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.
@@ -119,7 +109,8 @@ pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
     }
     let part = field_word(&edit.path);
     match edit.names.as_slice() {
-        [] => part.to_owned(),
+        [] if edit.values.is_empty() => part.to_owned(),
+        [] => format!("{part} ({})", SettingChange::describe_all(&edit.values)),
         names if names.len() <= most => format!("{part} ({})", names.join(", ")),
         names => {
             let (shown, more) = names.split_at(most.saturating_sub(1));

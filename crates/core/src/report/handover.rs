@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::chart::Chart;
 use super::incidents::{Incident, incidents};
 use super::summary::{Status, old_version};
 use crate::change::ChangeState;
 use crate::diagnosis::ServiceReport;
-use crate::diagnosis::cause::erring::Erring;
 use crate::diagnosis::cause::{causes, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, Concern, ConcernKind};
@@ -21,7 +21,7 @@ use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
 use crate::plan::Scope;
 use crate::reference::apart;
-use crate::swarm::{GroupKey, Node, NodeState, Service, ServiceMode, Task};
+use crate::swarm::{GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, Task};
 use crate::text::command::Command;
 use crate::text::grouped_as_met;
 use crate::text::name_list::join_names;
@@ -36,6 +36,10 @@ const SHIFT: Duration = Duration::from_secs(12 * 3600);
 /// The most items of a section in Markdown, and the most characters of one.
 const ITEMS: usize = 20;
 const LENGTH: usize = 640;
+/// The most stacks that get a chart, its width, and the most events below it.
+const CHARTS: usize = 3;
+const CHART_WIDTH: usize = 80;
+const CHART_EVENTS: usize = 12;
 
 /// The time that a handover covers.
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +69,9 @@ pub struct Handover {
     pub cluster: String,
     pub since: Time,
     pub until: Time,
+    /// The activity charts of the stack that was named, or else of those with problems.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub charts: Vec<Chart>,
     pub wrong: Vec<String>,
     /// What changed or happened, the oldest first.
     pub changed: Vec<String>,
@@ -123,6 +130,20 @@ pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     all
 }
 
+/// Lists the stacks that get a chart: the one that was named, or else those with problems, the worst first.
+pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
+    let mut groups: Vec<GroupKey> = match only {
+        Some((group, _)) => vec![group.clone()],
+        None => troubled(world, only).into_iter().chain(ailing(world, only)).map(GroupKey::of).collect(),
+    };
+    let mut seen = BTreeSet::new();
+    groups.retain(|group| {
+        group.kind == GroupKind::Stack && !world.member_ids(group).is_empty() && seen.insert(group.clone())
+    });
+    groups.truncate(CHARTS);
+    groups
+}
+
 /// Lists the services that run again, and got new tasks or a new spec in a period: those may have crashed. The latest comes first.
 pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'a Service> {
     let last =
@@ -148,7 +169,9 @@ impl Handover {
             Some((group, Scope::Member(name))) => format!("{name} of {} in {cluster}", group.name),
             Some((group, _)) => format!("{} in {cluster}", group.name),
         };
+        let charts = charted_stacks(world, only).into_iter().map(|stack| Chart::of(world, &stack, period.now));
         let mut all = Self {
+            charts: charts.map(|chart| chart.for_report(period.since, quotes)).collect(),
             cluster: clean(&subject),
             since: period.since,
             until: period.now,
@@ -199,7 +222,7 @@ impl Handover {
         let has_event =
             |node: &Node| entries.iter().any(|entry| entry.change().is_none() && entry.group_name() == node.hostname);
         for node in world.nodes.values().filter(|node| only.is_none() && !has_event(node)) {
-            for absence in absences(world, node).filter(|absence| absence.at >= period.since) {
+            for absence in absences(world, node).into_iter().filter(|absence| absence.at >= period.since) {
                 let line = format!("{} {}", period.clock(absence.at), absence.text);
                 let place = times.partition_point(|at| *at <= Some(absence.at));
                 times.insert(place, Some(absence.at));
@@ -230,6 +253,7 @@ impl Handover {
         };
         let mut text =
             format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+        text.extend(self.charts.iter().map(|chart| chart_section(chart, offset)));
         let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
         let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
         let quiet = if self.rolled_back.is_empty() { "Nothing that is known." } else { "" };
@@ -268,6 +292,21 @@ impl Handover {
         }
         text
     }
+}
+
+/// Writes a chart as an indented block, in which nothing counts as markup.
+fn chart_section(chart: &Chart, offset: i32) -> String {
+    let joined = |line: &[(_, String)]| line.iter().map(|(_, text)| text.as_str()).collect::<String>();
+    let mut lines: Vec<String> = chart.grid(CHART_WIDTH, usize::MAX, offset).iter().map(|line| joined(line)).collect();
+    lines.extend([chart.legend(CHART_WIDTH), String::new()]);
+    let events = chart.event_lines(CHART_EVENTS, offset);
+    lines.extend(events.iter().map(|event| format!("{}{}  {}", joined(&event.lead), event.text, event.place)));
+    let block: Vec<String> = lines.iter().map(|line| format!("    {line}").trim_end().to_owned()).collect();
+    format!(
+        "\n## {}\n\n{}\n",
+        plain(&format!("{}: {}", chart.stack, chart.headline(offset).1)),
+        block.join("\n").trim_end()
+    )
 }
 
 /// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
@@ -349,7 +388,7 @@ fn describe_incident(
     }));
     let error = [head].into_iter().chain(affected).find_map(|report| error_of(world, report));
     parts.extend(error.filter(|_| quotes).map(|error| format!("Error: {error}")));
-    let around = Circumstances::of(world, facts, head.service).without_log();
+    let around = Circumstances::of(world, facts, head.service, &head.attribution);
     let events = around.events.iter().filter(|event| event.at >= period.since);
     let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
     // The facts about a service that runs are its concerns.
@@ -360,17 +399,15 @@ fn describe_incident(
 fn error_of<'a>(world: &'a World, report: &'a ServiceReport<'_>) -> Option<&'a String> {
     let crash =
         report.diagnosis.as_ref().filter(|found| found.quotes_error).and_then(|found| found.last_words.as_ref());
-    crash.or(world.recurring_error(&report.service.id).map(|error| &error.words.text))
+    crash.or(world.recurring_error(&report.service.id).map(|error| &error.words.message))
 }
 
 fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -> String {
     let ServiceReport { service, diagnosis, concerns, .. } = report;
     let state = Status::of(world, service).word;
     let Some((diagnosis, health)) = diagnosis.as_ref().filter(|_| report.fails()).zip(world.health(&service.id)) else {
-        let describe = |concern: &Concern| match Erring::of(world, service) {
-            Some(erring) if concern.kind == ConcernKind::LogsErrors => {
-                erring.with_origin("runs, and keeps logging errors")
-            }
+        let describe = |concern: &Concern| match concern.kind {
+            ConcernKind::LogsErrors => report.attribution.with_origin("runs, and keeps logging errors"),
             _ => concern.text.clone(),
         };
         return format!("{}: {state}: {}", service.name, concerns.iter().map(describe).collect::<Vec<_>>().join("; "));

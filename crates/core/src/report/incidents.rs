@@ -2,10 +2,9 @@
 
 use crate::diagnosis::ServiceReport;
 use crate::diagnosis::cause::root_cause;
-use crate::diagnosis::{NextStep, SuspectKind};
+use crate::diagnosis::{NextStep, Remedy};
 use crate::history::Together;
 use crate::swarm::{GroupKey, GroupKind, ServiceId};
-use crate::text::command::Command;
 use crate::world::World;
 
 #[derive(Clone, Debug)]
@@ -60,8 +59,7 @@ fn add_blamed<'r, 'a>(world: &World, all: &mut Vec<Incident<'r, 'a>>, report: &'
         return;
     };
     incident.alike.push(report);
-    let command = Command::rollback(&GroupKey::of(report.service).to_string());
-    incident.next = Some(NextStep { text: "roll them back".to_owned(), command: Some(command) });
+    incident.next = Remedy::RollBackGroup(GroupKey::of(report.service)).step(world, report.service);
 }
 
 fn share_a_deploy(world: &World, one: &ServiceReport<'_>, other: &ServiceReport<'_>) -> bool {
@@ -74,8 +72,6 @@ fn share_a_deploy(world: &World, one: &ServiceReport<'_>, other: &ServiceReport<
 }
 
 fn blames_own_deploy(report: &ServiceReport<'_>) -> bool {
-    let command = report.next.as_ref().and_then(|next| next.command.as_ref());
-    let mut suspects = report.diagnosis.iter().filter(|_| report.fails()).flat_map(|diagnosis| &diagnosis.suspects);
-    matches!(command, Some(Command::Rollback(name, _)) if *name == report.service.name)
-        && suspects.next().is_none_or(|first| first.kind == SuspectKind::Deploy)
+    let attribution = &report.attribution;
+    attribution.blames_deploy() && attribution.remedy.as_ref().is_some_and(|remedy| remedy.rolls_back(report.service))
 }

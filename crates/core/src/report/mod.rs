@@ -1,5 +1,6 @@
 //! Reports for people that draw on several subjects. No plan depends on them.
 
+pub mod chart;
 pub mod handover;
 pub mod image_search;
 pub mod incidents;

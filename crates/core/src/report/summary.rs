@@ -4,10 +4,10 @@
 
 use std::time::Duration;
 
-use crate::diagnosis::cause::erring::{Erring, describe_recovery};
 use crate::diagnosis::cause::{Symptom, blame, causes};
 use crate::diagnosis::concerns::{self, ConcernKind};
-use crate::diagnosis::{Diagnosis, DiagnosisSuspect, ServiceReport, SuspectKind};
+use crate::diagnosis::log_facts::describe_recovery;
+use crate::diagnosis::{Attribution, Diagnosis, DiagnosisSuspect, ServiceReport, SuspectKind};
 use crate::history::edit_word;
 use crate::image::registry::{Fact, Facts};
 use crate::reference::{apart, same};
@@ -225,16 +225,21 @@ fn explain<'a>(
     }
     if let Some(concern) = concerns::despite_running(world, service) {
         // The state says already that these are errors.
-        let erring = Erring::of(world, service).filter(|_| concern.kind == ConcernKind::LogsErrors);
-        let Some(erring) = erring else { return Some(Explanation::sentence(concern.text)) };
-        let error = &erring.error.words.text;
-        if let Some(server) = erring.server_name() {
-            return Some(
-                Explanation::sentence(clean(&format!("likely because of {server}"))).with(Some(&clean(error))),
-            );
+        let blamed = Attribution::of_errors(world, service)
+            .filter(|_| concern.kind == ConcernKind::LogsErrors)
+            .unwrap_or_default();
+        let Some(error) = blamed.error.map(|error| clean(&error.words.message)) else {
+            return Some(Explanation::sentence(concern.text));
+        };
+        if let Some(server) = blamed.blamed_server() {
+            return Some(Explanation::sentence(clean(&format!("likely because of {server}"))).with(Some(&error)));
         }
-        let (brief, full) = (clean(error), erring.with_origin(error));
-        return Some(Explanation { brief, full, kind: ExplanationKind::Error, at: None });
+        return Some(Explanation {
+            full: blamed.with_origin(&error),
+            brief: error,
+            kind: ExplanationKind::Error,
+            at: None,
+        });
     }
     let trouble = world.membership(service).and_then(|member| member.trouble);
     let recovery = |text| Explanation { kind: ExplanationKind::Recovery, ..Explanation::sentence(text) };
@@ -282,7 +287,7 @@ fn automatic_rollback(service: &Service, now: Time) -> Option<Explanation> {
     is_news.then(|| Explanation { at, kind: ExplanationKind::EngineRollback, ..Explanation::sentence(text) })
 }
 
-/// The last update of a service's spec, as Docker remembers it.
+/// The last update that changed a service's spec, as far as Docker remembers it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LastChange {
     pub at: Option<Time>,
@@ -291,7 +296,7 @@ pub struct LastChange {
 }
 
 impl LastChange {
-    pub fn of(service: &Service) -> Self {
+    pub fn of(world: &World, service: &Service) -> Self {
         let mut parts = Vec::new();
         if service.previous.as_ref().is_some_and(|previous| previous.image != service.image()) {
             parts.push("image");
@@ -302,7 +307,17 @@ impl LastChange {
                 names => parts.extend(names.iter().map(String::as_str)),
             }
         }
-        Self { at: service.last_update(), parts: clean(&parts.join(", ")) }
+        Self { at: Self::time(world, service), parts: clean(&parts.join(", ")) }
+    }
+
+    /// `docker stack deploy` writes every service of a stack, changed or not. A service that it left as it was has had its spec at
+    /// least since its oldest task with that spec.
+    pub fn time(world: &World, service: &Service) -> Option<Time> {
+        if !service.is_untouched_by_last_write() {
+            return service.last_update();
+        }
+        let own = world.tasks(&service.id).iter().filter(|task| service.is_revision_of(task));
+        own.filter_map(|task| task.created).min().filter(|at| Some(*at) <= service.last_update())
     }
 }
 

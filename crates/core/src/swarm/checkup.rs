@@ -10,6 +10,33 @@ pub struct Checkup {
     pub command: Option<String>,
     /// The result of its last run, or why that is not known.
     pub last: Result<String, String>,
+    /// `None` unless its last run is known to have failed.
+    pub(crate) fault: Option<CheckFault>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckFault {
+    /// The check took longer than its `timeout`.
+    TimedOut,
+    /// Its command is missing, or cannot be executed.
+    CannotRun,
+    /// The check ran, and found the program unhealthy.
+    Failed,
+}
+
+impl CheckFault {
+    fn of(exit: i64, output: &str) -> Option<Self> {
+        match exit {
+            0 => None,
+            -1 if output.starts_with("Health check exceeded timeout") => Some(Self::TimedOut),
+            -1 | 126 | 127 => Some(Self::CannotRun),
+            // A check often ends with `|| exit 1`, which hides the shell's exit code.
+            _ if output.trim_end().ends_with(": not found") || output.contains("command not found") => {
+                Some(Self::CannotRun)
+            }
+            _ => Some(Self::Failed),
+        }
+    }
 }
 
 impl Checkup {
@@ -23,9 +50,28 @@ impl Checkup {
             output if output.is_empty() => format!("exit {exit}, no output"),
             output => format!("exit {exit}: {output}"),
         };
-        Self { command, last: last.map(result).map_err(|why| clean(&why)) }
+        let fault = last.as_ref().ok().and_then(|(exit, output)| CheckFault::of(*exit, output));
+        Self { command, last: last.map(result).map_err(|why| clean(&why)), fault }
     }
 }
 
 /// The most characters of a command or an output that are kept.
 const LENGTH: usize = 400;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_run_shows_how_a_check_fails() {
+        for (exit, output, expected) in [
+            (0, "", None),
+            (1, "curl: (7) Failed to connect", Some(CheckFault::Failed)),
+            (-1, "Health check exceeded timeout (1s)", Some(CheckFault::TimedOut)),
+            (-1, "OCI runtime exec failed", Some(CheckFault::CannotRun)),
+            (1, "/bin/sh: curl: not found\n", Some(CheckFault::CannotRun)),
+        ] {
+            assert_eq!(CheckFault::of(exit, output), expected, "{output}");
+        }
+    }
+}

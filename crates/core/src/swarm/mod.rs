@@ -40,6 +40,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
+pub(crate) use checkup::CheckFault;
 pub use checkup::Checkup;
 pub use comparison::{Comparison, ComparisonQuery, LogCount, Side, describe_spread};
 pub(crate) use database::{Database, MemberRole};
@@ -64,7 +65,7 @@ pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};
 pub use resources::{EnginePlugin, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 use serde::{Deserialize, Serialize};
-pub use spec_difference::SpecDifference;
+pub use spec_difference::{SettingChange, SpecDifference};
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
 pub use spec_parts::{
     ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, Secrecy, SpecContent,
@@ -447,6 +448,11 @@ impl Service {
     pub(crate) fn has_new_revision(&self) -> bool {
         self.previous.as_ref().is_some_and(|previous| previous.image != self.image())
             || self.previous_differs.iter().any(SpecDifference::replaces_tasks)
+    }
+
+    /// Returns whether the last write left the spec as it was. That write has still overwritten the previous spec.
+    pub(crate) fn is_untouched_by_last_write(&self) -> bool {
+        self.previous.is_some() && !self.has_new_revision() && self.previous_differs.is_empty() && !self.is_forced()
     }
 
     /// Returns whether the last write changed its labels, and nothing that replaces a task.

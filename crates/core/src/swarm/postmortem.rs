@@ -15,6 +15,8 @@ pub struct Postmortem {
     pub node: Option<NodeId>,
     /// `None` if it wrote nothing; an error says why its log cannot be read.
     pub last_words: Result<Option<LastWords>, String>,
+    /// The first error in its log, if a health check may have stopped it.
+    pub first_error: Option<LastWords>,
     /// The end of its log, masked like the last words.
     pub output: Vec<OutputLine>,
     /// `None` if its container cannot be read: only the engine of its node has it.
@@ -44,10 +46,14 @@ pub struct StaleVolume {
 pub struct LastWords {
     /// The line that says most.
     pub text: String,
+    /// That line without its level, its logger, and the addresses that a web server adds.
+    pub message: String,
     pub excerpt: Vec<String>,
     /// The place of that line in the excerpt.
     pub main: usize,
     pub(crate) topic: Topic,
+    /// Set if a connection got no answer at all, as opposed to a refusal or a slow response.
+    pub(crate) is_unreachable: bool,
     /// All words that may be the name of a service.
     pub(crate) hosts: HostNames,
     /// The variables whose names, values or hosts it has.
@@ -68,7 +74,13 @@ pub(crate) const MOST_CALLS: usize = 64;
 impl LastWords {
     /// For a text that names no host and no variable.
     pub(crate) fn of(text: &str, topic: Topic) -> Self {
-        Self { text: text.to_owned(), excerpt: vec![text.to_owned()], topic, ..Self::default() }
+        Self {
+            text: text.to_owned(),
+            message: text.to_owned(),
+            excerpt: vec![text.to_owned()],
+            topic,
+            ..Self::default()
+        }
     }
 
     /// Adds the addresses of earlier lines.
@@ -76,6 +88,11 @@ impl LastWords {
         for (address, task) in earlier.iter().take(MOST_CALLS.saturating_sub(self.calls.len())) {
             self.calls.entry(*address).or_insert_with(|| task.clone());
         }
+    }
+
+    /// Returns whether the error has addresses in the task's networks, and no running task has any of them.
+    pub(crate) fn names_only_unused_addresses(&self) -> bool {
+        !self.owners.is_empty() && self.owners.values().all(Option::is_none) && self.calls.values().all(Option::is_none)
     }
 
     /// Returns the numeric addresses that it could not use.

@@ -1,9 +1,11 @@
 //! The parts in which two specs of a service differ, without what could be secret.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-/// A part of a service's spec that an update changed. Values are not kept, except for the number of replicas: those of
-/// variables and labels may be secret.
+/// A part of a service's spec that an update changed. Values are kept only where they cannot be secret, so never for
+/// environment variables, labels and commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecDifference {
     /// The JSON pointer of the part.
@@ -17,6 +19,48 @@ pub struct SpecDifference {
     /// The number of replicas after the update; `None` for other parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
+    /// The old and new values of limits and other plain settings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<SettingChange>,
+    /// Set if the update lowered a limit on memory or CPU, or added one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lowers_limit: bool,
+}
+
+/// The values of a setting before and after an update, in words.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingChange {
+    /// The setting within its part, such as `memory`; empty if the part is a single setting.
+    pub setting: String,
+    pub before: String,
+    pub after: String,
+}
+
+impl SettingChange {
+    /// Lists the settings whose values differ. Each side has the names and values of the settings that it sets.
+    pub fn between<'a>(sides: [Vec<(&'a str, &'a str)>; 2]) -> Vec<Self> {
+        let mut values = BTreeMap::new();
+        for (side, settings) in sides.into_iter().enumerate() {
+            for (setting, value) in settings {
+                values.entry(setting).or_insert(["none"; 2])[side] = value;
+            }
+        }
+        let changed = values.into_iter().filter(|(_, [before, after])| before != after);
+        changed
+            .map(|(setting, [before, after])| Self {
+                setting: setting.to_owned(),
+                before: before.to_owned(),
+                after: after.to_owned(),
+            })
+            .collect()
+    }
+
+    /// Describes several changes: `memory 64 MiB → 1 GiB, CPUs none → 0.5`.
+    pub(crate) fn describe_all(changes: &[Self]) -> String {
+        let describe =
+            |Self { setting, before, after }: &Self| format!("{setting} {before} → {after}").trim_start().to_owned();
+        changes.iter().map(describe).collect::<Vec<_>>().join(", ")
+    }
 }
 
 impl SpecDifference {

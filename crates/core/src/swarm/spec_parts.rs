@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::SettingChange;
 use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount};
 use crate::swarm::secret_reference::SecretKind;
 use crate::text::hash::hex;
@@ -93,8 +94,8 @@ pub enum PartReference {
     Network(String),
     /// The volume or the path on the host that is mounted.
     Source(String),
-    /// A limit or a reservation, in words.
-    Amount { of: &'static str, text: String },
+    /// The value of a limit or another setting that cannot be secret, in words.
+    Setting { of: &'static str, text: String },
 }
 
 impl SpecPart {
@@ -112,7 +113,7 @@ impl SpecPart {
     pub(crate) fn referred_name(&self) -> Option<&str> {
         match self.references.first()? {
             PartReference::File { name, .. } | PartReference::Source(name) => Some(name),
-            PartReference::Network(_) | PartReference::Amount { .. } => None,
+            PartReference::Network(_) | PartReference::Setting { .. } => None,
         }
     }
 }
@@ -207,12 +208,28 @@ pub(crate) fn part_differences<'a>(from: &'a [SpecPart], to: &'a [SpecPart]) -> 
     all.into_values().filter(|difference| difference.from != difference.to).collect()
 }
 
+impl PartDifference<'_> {
+    /// Lists the settings in this part whose values differ and can be shown.
+    pub(crate) fn settings(&self) -> Vec<SettingChange> {
+        SettingChange::between([self.from, self.to].map(|part| {
+            let references = part.into_iter().flat_map(|part| &part.references);
+            let settings = references.filter_map(|reference| match reference {
+                PartReference::Setting { of, text } => Some((*of, text.as_str())),
+                _ => None,
+            });
+            settings.collect()
+        }))
+    }
+}
+
 impl TemplateParts {
-    /// Lists the fields that differ from those of another template.
+    /// Lists the fields that differ in another, later template.
     pub(crate) fn differences(&self, other: &Self) -> Vec<SpecDifference> {
-        let mut found: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut found: BTreeMap<&str, SpecDifference> = BTreeMap::new();
         for difference in part_differences(&self.parts, &other.parts) {
-            let names = found.entry(&difference.key.path).or_default();
+            let path = &difference.key.path;
+            let SpecDifference { names, values, .. } = found.entry(path).or_insert_with(|| SpecDifference::of(path));
+            values.extend(difference.settings());
             for part in [difference.from, difference.to].into_iter().flatten() {
                 let name = match part.references.first() {
                     Some(PartReference::File { name, .. }) => name,
@@ -223,6 +240,6 @@ impl TemplateParts {
                 }
             }
         }
-        found.into_iter().map(|(path, names)| SpecDifference { names, ..SpecDifference::of(path) }).collect()
+        found.into_values().collect()
     }
 }

@@ -84,8 +84,10 @@ pub enum Flag {
     EnvAdd,
     Keep,
     LastDeploy,
-    LimitCpu,
-    LimitMemory,
+    /// In billionths of a CPU.
+    LimitCpu(u64),
+    /// In bytes.
+    LimitMemory(u64),
     Newest,
     Order,
 
@@ -204,8 +206,12 @@ impl fmt::Display for Flag {
             Self::EnvAdd => "--env-add NAME=VALUE",
             Self::Keep => "--keep",
             Self::LastDeploy => "--last-deploy",
-            Self::LimitCpu => "--limit-cpu CPUS",
-            Self::LimitMemory => "--limit-memory SIZE",
+            Self::LimitCpu(shares) => {
+                let hundredths = shares.div_ceil(10_000_000);
+                let cpus = format!("{}.{:02}", hundredths / 100, hundredths % 100);
+                return write!(out, "--limit-cpu {}", cpus.trim_end_matches('0').trim_end_matches('.'));
+            }
+            Self::LimitMemory(bytes) => return write!(out, "--limit-memory {}M", bytes.div_ceil(1 << 20)),
             Self::Newest => "--newest",
             Self::Order => "--order",
 
@@ -233,6 +239,12 @@ impl fmt::Display for Flag {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_limit_is_written_as_the_flag_takes_it() {
+        let limits = [Flag::LimitMemory(512 << 20), Flag::LimitCpu(500_000_000), Flag::LimitCpu(10_000_000_000)];
+        assert_eq!(limits.map(|flag| flag.to_string()), ["--limit-memory 512M", "--limit-cpu 0.5", "--limit-cpu 10"]);
+    }
 
     #[test]
     fn names_are_quoted_for_a_shell() {

@@ -5,7 +5,7 @@ use super::{Run, RunState, Timeline, Workload};
 use crate::swarm::{RestartCondition, ServiceMode, Task, TaskState, share_slot};
 
 /// Returns the newest run of a slot that began, or is due.
-pub(super) fn last_run<'t>(slot: &'t [Run<'t>]) -> Option<&'t Run<'t>> {
+pub(super) fn last_run<'s, 't>(slot: &'s [Run<'t>]) -> Option<&'s Run<'t>> {
     // The task that waits for the next period may be evicted or replaced.
     slot.iter().find(|run| match run.state {
         _ if run.task.desired == TaskState::Ready => false,
@@ -34,7 +34,7 @@ pub enum JobState {
     Completed,
 }
 
-impl Timeline<'_> {
+impl<'a> Timeline<'a> {
     pub fn job_state(&self) -> JobState {
         match self.surplus() {
             Some(surplus) if surplus.goes_on => return JobState::Repeating,
@@ -84,7 +84,7 @@ impl Timeline<'_> {
     }
 
     /// Iterates over the last run of each slot that the service still has.
-    pub(crate) fn last_runs(&self) -> impl Iterator<Item = &Run<'_>> {
+    pub(crate) fn last_runs(&self) -> impl Iterator<Item = &Run<'a>> {
         self.slots().filter_map(last_run).filter(|run| run.task.desired != TaskState::Remove)
     }
 

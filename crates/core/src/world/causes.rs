@@ -8,7 +8,6 @@ use super::World;
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Postmortem};
 use crate::swarm::{HealthState, NodeId, Service, ServiceId, Task};
-use crate::text::command::Command;
 use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
@@ -40,8 +39,15 @@ pub struct Root {
     pub victims: Vec<ServiceId>,
     /// Those that keep running, and log errors because of it.
     pub erring: Vec<ServiceId>,
-    /// Its rollback, or the scaling that starts it again.
-    pub remedy: Option<Command>,
+    pub undo: Option<Undo>,
+}
+
+/// What can be undone about a service that others fail for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Undo {
+    Deploy,
+    /// The service was scaled to 0, from this many replicas.
+    Stop(u64),
 }
 
 #[derive(Clone, Debug, Default)]

@@ -2,6 +2,7 @@
 
 mod call_health;
 mod causes;
+mod chart_logs;
 mod connection;
 mod databases;
 mod degradation;
@@ -26,7 +27,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub(crate) use causes::UnknownHost;
-pub use causes::{Causes, Root};
+pub use causes::{Causes, Root, Undo};
+pub(crate) use chart_logs::ChartedLog;
 pub use connection::{ConnectionState, EngineInfo};
 pub use degradation::{CutOff, Degradation};
 use former_services::FormerServices;
@@ -83,6 +85,7 @@ pub struct World {
     health: HealthTable,
     causes: causes::CauseTable,
     running_logs: running_logs::RunningLogs,
+    chart_logs: chart_logs::ChartLogs,
     usage: usage::UsageTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
@@ -131,6 +134,7 @@ impl World {
                 touched = Some(vec![reading.query.service.clone()]);
                 self.take_log_reading(*reading, now);
             }
+            Observation::ChartLogs(reading) => self.take_chart_reading(*reading, now),
             Observation::Usage(report) => {
                 groups.extend(report.services.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of));
                 self.usage.learn(*report, now);

@@ -67,6 +67,8 @@ pub enum Observation {
     Postmortem(ServiceId, Box<crate::swarm::postmortem::Postmortem>),
     /// What the running tasks of a service have logged.
     Logs(Box<crate::timeline::activity::LogReading>),
+    /// What the tasks of a stack have logged in the time of its activity chart.
+    ChartLogs(Box<crate::timeline::activity::ChartReading>),
     Usage(Box<crate::swarm::usage::UsageReport>),
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {

@@ -62,7 +62,7 @@ impl World {
         let present = self.template(service)?;
         let templates = tasks.filter_map(|task| Some((task.parts.as_ref()?, task.created)));
         let (nearest, _) = templates.max_by_key(|(template, created)| (template.parts == present.parts, *created))?;
-        Some(present.differences(nearest))
+        Some(nearest.differences(present))
     }
 
     /// Returns the edit of a service's template since an earlier image ran; `None` if that image has run with the present

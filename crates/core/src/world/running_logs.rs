@@ -12,9 +12,6 @@ use crate::timeline::activity::{
 };
 use crate::timeline::limits::{NEW_REVISION, RECENT, SLACK, UNATTENDED};
 
-/// By how much the clock of a node may differ from ours.
-const CLOCK_ERROR: Duration = Duration::from_secs(60);
-
 #[derive(Clone, Debug, Default)]
 pub(super) struct RunningLogs {
     by_service: HashMap<ServiceId, RunningLog>,
@@ -129,11 +126,10 @@ impl RunningLog {
             |baseline| sum.compared_errors(&self.activities().collect::<Vec<_>>(), baseline, now),
         );
         for error in &mut errors {
-            let by_our_clock = sum.covered(Period { from: error.last, to: now });
             let known = self.errors.iter().find(|known| known.sign == error.sign && known.last == error.last);
-            if by_our_clock > CLOCK_ERROR {
-                error.quiet = by_our_clock;
-            } else if let Some(known) = known.filter(|_| error.requests.is_none()) {
+            if !error.count_silence(sum, now)
+                && let Some(known) = known.filter(|_| error.requests.is_none())
+            {
                 error.quiet = error.quiet.max(known.quiet + sum.covered(Period { from: self.read, to: now }));
             }
         }
@@ -238,6 +234,11 @@ impl World {
     /// Returns the error that marks a service: its tasks kept writing it until their logs were read.
     pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.ongoing()
+    }
+
+    /// Returns an error that a service keeps logging, even one that does not mark it, for example because its requests succeed.
+    pub(crate) fn ongoing_error(&self, service: &ServiceId) -> Option<&LoggedError> {
+        self.running_log(service)?.errors.first().filter(|error| error.goes_on() && error.weight != Weight::Warning)
     }
 
     /// Lists the services that an error marks, by name.

@@ -3,8 +3,6 @@
 use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT};
 use pinnace_core::text::size;
 
-pub(super) const RESOURCES: &str = "/TaskTemplate/Resources";
-
 pub(super) struct Amount {
     pub path: &'static str,
     pub word: &'static str,

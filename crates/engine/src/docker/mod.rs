@@ -42,6 +42,7 @@ mod rollback_pace;
 mod service_events;
 mod service_lists;
 mod service_update;
+mod shown_settings;
 mod spec_changes;
 mod spec_fields;
 mod spec_parts;

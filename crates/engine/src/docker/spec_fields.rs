@@ -13,6 +13,7 @@ use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Map, Value};
 
+use super::shown_settings;
 /// Returns the places of a service's spec that an image update edits.
 ///
 /// The image text is exact, not cleaned: it is compared with the engine's and posted to it.
@@ -187,7 +188,10 @@ fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<
         };
     }
     let Some((_, member)) = NAMED.iter().find(|(named, _)| *named == path) else {
-        return Some(SpecDifference::of(path));
+        let [after, before] = [one, other].map(|part| part.unwrap_or(&Value::Null));
+        let values = shown_settings::changes(path, before, after);
+        let lowers_limit = shown_settings::lowers_limit(path, before, after);
+        return Some(SpecDifference { values, lowers_limit, ..SpecDifference::of(path) });
     };
     let (after, before) = (entries(one, member), entries(other, member));
     if after == before {

@@ -9,7 +9,7 @@ use pinnace_core::swarm::{
 use pinnace_core::text::sanitize::clean;
 use serde_json::{Map, Value};
 
-use super::amounts::{AMOUNTS, RESOURCES};
+use super::shown_settings;
 use super::spec_fields::{DEEP, entries, is_empty};
 
 pub(super) const LABELS: &str = "/Labels";
@@ -106,14 +106,6 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
         name: text(value, &format!("/{key}Name")),
     };
     match path {
-        RESOURCES => AMOUNTS
-            .iter()
-            .filter_map(|amount| {
-                let number =
-                    value.pointer(amount.path.strip_prefix(RESOURCES)?)?.as_u64().filter(|number| *number > 0)?;
-                Some(PartReference::Amount { of: amount.word, text: (amount.describe)(number) })
-            })
-            .collect(),
         SECRETS => vec![file(SecretKind::Secret, "Secret")],
         CONFIGS => vec![file(SecretKind::Config, "Config")],
         MOUNTS => Some(text(value, "/Source"))
@@ -127,7 +119,10 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
             .flatten()
             .map(|network| PartReference::Network(text(network, "/Target")))
             .collect(),
-        _ => Vec::new(),
+        _ => shown_settings::of_part(path, value)
+            .into_iter()
+            .map(|(of, text)| PartReference::Setting { of, text })
+            .collect(),
     }
 }
 

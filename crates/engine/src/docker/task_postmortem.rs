@@ -6,6 +6,7 @@ use pinnace_core::diagnosis::last_words::LogTail;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
+use pinnace_core::swarm::reason::Reason;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::timeline::activity::Activity;
 use serde::Deserialize as _;
@@ -17,7 +18,7 @@ use super::error::DockerError;
 use super::task_health::words;
 use pinnace_core::text::masked_lines;
 
-/// The lines that are read of a log: more if a stack trace fills the first, as that of a Go program does.
+/// The lines that are read of a log: more if a stack trace fills the first, as that of a Go program does, or to find its first error.
 const LINES: [u32; 2] = [200, 5000];
 
 impl Docker {
@@ -34,14 +35,18 @@ impl Docker {
             created: task["CreatedAt"].as_str().and_then(|at| self.clock_offset().read(at)),
             node: task["NodeID"].as_str().map(NodeId::from),
             last_words: fault.map_or(Ok(None), Err),
+            first_error: None,
             output: Vec::new(),
             was_out_of_memory: None,
             stale_volume: None,
         };
         let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
+        // A program that obeys the stop after a failed health check ends without an error.
+        let may_be_unhealthy = Reason::of(status["Err"].as_str().unwrap_or_default()) == Reason::Unhealthy
+            || status["Message"] == "starting";
         for lines in container.into_iter().flat_map(|_| LINES) {
             let read = log(lines).await.map_err(|fault| fault.why());
-            match read.and_then(|log| add_log(&mut found, &log, lines, spec)) {
+            match read.and_then(|log| add_log(&mut found, &log, lines, spec, may_be_unhealthy)) {
                 Ok(true) => continue,
                 Err(why) if found.output.is_empty() => found.last_words = Err(why),
                 Ok(false) | Err(_) => {}
@@ -49,9 +54,8 @@ impl Docker {
             break;
         }
         if status["State"] != "running" {
-            if let Ok(Some(words)) = &mut found.last_words {
-                self.find_owners(&task, vec![words]).await;
-            }
+            let quoted = found.last_words.iter_mut().flatten().chain(&mut found.first_error).collect();
+            self.find_owners(&task, quoted).await;
             if let Some(id) = container {
                 // Only a kill is worth a login to another node.
                 let was_killed = status["ContainerStatus"]["ExitCode"] == 137;
@@ -129,7 +133,13 @@ fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
 }
 
 /// Takes in the answer to a request for so many lines. Returns whether errors may be above them.
-fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -> Result<bool, String> {
+fn add_log(
+    found: &mut Postmortem,
+    log: &[LogEntry],
+    asked: u32,
+    spec: &Value,
+    wants_first_error: bool,
+) -> Result<bool, String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
     if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
@@ -138,5 +148,6 @@ fn add_log(found: &mut Postmortem, log: &[LogEntry], asked: u32, spec: &Value) -
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
-    Ok(log.len() >= asked as usize && tail.is_mostly_trace())
+    found.first_error = wants_first_error.then(|| tail.first_error()).flatten();
+    Ok(log.len() >= asked as usize && (wants_first_error || tail.is_mostly_trace()))
 }

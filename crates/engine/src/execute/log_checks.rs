@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand};
-use pinnace_core::diagnosis::cause::erring::Purpose;
+use pinnace_core::diagnosis::log_watch::Purpose;
 use pinnace_core::plan::{Plan, PlanKind, StepState};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;

@@ -46,6 +46,31 @@ pub(crate) struct Counted {
     /// Set if it was read to the end of the log.
     is_over: bool,
     has_start: bool,
+    /// Set by [`TaskLog::back_to`] if the allowance ran out before the time that was wanted.
+    pub is_cut: bool,
+}
+
+/// How much of a log may be read.
+#[derive(Clone, Copy)]
+pub(crate) struct Allowance {
+    pub lines: u32,
+    pub bytes: usize,
+}
+
+impl Allowance {
+    pub(crate) fn shared_by(self, logs: usize) -> Self {
+        let logs = logs.max(1);
+        Self { lines: self.lines / u32::try_from(logs).unwrap_or(u32::MAX), bytes: self.bytes / logs }
+    }
+
+    /// Returns the part of it that has so many lines.
+    pub(crate) fn part(self, lines: u32) -> Self {
+        Self { lines, bytes: self.bytes / (self.lines as usize).max(1) * lines as usize }
+    }
+
+    pub(crate) fn after(self, read: &Counted) -> Self {
+        Self { lines: self.lines.saturating_sub(read.pieces), bytes: self.bytes.saturating_sub(read.bytes) }
+    }
 }
 
 impl Counted {
@@ -55,6 +80,13 @@ impl Counted {
         activity.has_start = self.has_start;
         self.lines.into_iter().for_each(|period| activity.cover(period));
         activity
+    }
+
+    /// Estimates how many lines a cut log has had since a time, with a margin. 0 if it is not cut.
+    pub(crate) fn estimate_since(&self, time: Time) -> u32 {
+        let Some(lines) = self.lines.filter(|_| self.is_cut) else { return 0 };
+        let at_its_rate = u128::from(self.pieces) * lines.to.since(time).as_millis() / self.lasts().as_millis().max(1);
+        u32::try_from(2 * at_its_rate).unwrap_or(u32::MAX).max(2 * self.pieces)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -120,6 +152,41 @@ impl TaskLog<'_> {
             }
             more => Ok(LogEnd { parts: more.into_iter().chain([self.up_to_end(last)]).collect(), is_cut: true }),
         }
+    }
+
+    /// Reads its last lines back to a time, as far as the allowance goes. `end` is an earlier reading, which shows how long the lines are.
+    pub(crate) async fn back_to(
+        self,
+        time: Time,
+        allowed: Allowance,
+        end: Option<&Counted>,
+    ) -> Result<Counted, Unread> {
+        // An engine sends the oldest lines first, so the newest would be lost if the bytes ran out.
+        let line_length = end.map_or(1, |end| end.bytes / (end.pieces as usize).max(1)).max(1);
+        let affordable = u32::try_from(allowed.bytes / line_length * 9 / 10).unwrap_or(u32::MAX);
+        let tail = allowed.lines.min(affordable).max(1);
+        let wanted = time.max(self.task.since.unwrap_or_default());
+        // Without `since`, a line from before that time shows that the node has not rotated the wanted ones away.
+        let since = self.task.since.max(end.map(|_| time.before(USUAL_START)));
+        let range = LogRange { tail: Some(tail), since, follow: false };
+        let read = self.count(range, |read| read.bytes >= allowed.bytes).await?;
+
+        let has_all = read.is_over && read.pieces < tail;
+        let has_start = has_all && since.is_none_or(|since| since <= self.task.created) && self.is_start(read.first());
+        let is_cut = !has_all && (!read.is_over || read.first() > Some(wanted.after(Duration::from_secs(1))));
+        let is_whole =
+            has_all && end.is_some() && !has_start && read.first() > Some(wanted) && self.begins_before(wanted).await;
+        let mut read = self.up_to_end(Counted { has_start, is_cut, ..read });
+        if let Some(lines) = &mut read.lines {
+            lines.from = lines.from.min(if has_start {
+                self.task.created
+            } else if is_whole {
+                wanted
+            } else {
+                lines.from
+            });
+        }
+        Ok(read)
     }
 
     /// Reads the first span that its node still has. The engine has no option for that, so the stream is closed after it.

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::image::registry::FactQuery;
+use pinnace_core::report::chart;
 use pinnace_core::report::handover::{self, Handover, Period};
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 
 use super::{Dialog, State};
@@ -14,7 +16,7 @@ use crate::msg::Effect;
 use crate::prompts::{Copyable, TextDialog};
 
 const TITLE: &str = "handover";
-/// The longest wait for records; a change without one is told by its summary.
+/// The longest wait for records and charts; a change without one is told by its summary.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A handover that was asked for.
@@ -34,8 +36,20 @@ fn period(state: &State) -> Period {
 }
 
 pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    let awaited = state.handover.filter(|awaited| awaited.cluster == cluster);
-    awaited.map(|_| handover::queries(&state.model.clusters[cluster].world, period(state))).unwrap_or_default()
+    if state.handover.is_none_or(|awaited| awaited.cluster != cluster) {
+        return BTreeSet::new();
+    }
+    let one = &state.model.clusters[cluster];
+    let mut wants = handover::queries(&one.world, period(state));
+    if let Some(stack) = stack_without_chart(state, cluster) {
+        wants.extend(chart::watch_queries(&one.world, &one.facts, &stack, state.model.now));
+    }
+    wants
+}
+
+fn stack_without_chart(state: &State, cluster: ClusterId) -> Option<GroupKey> {
+    let world = &state.model.clusters[cluster].world;
+    handover::charted_stacks(world, None).into_iter().find(|stack| !chart::is_current(world, stack, state.model.now))
 }
 
 /// Fills the window, unless it was closed meanwhile.
@@ -43,7 +57,8 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     let is_open = matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.title == TITLE);
     state.handover = state.handover.filter(|_| is_open);
     let Some(Awaited { cluster, since }) = state.handover else { return };
-    if !queries(state, cluster).is_empty() && state.model.now.since(since) < RECORDS_TIMEOUT {
+    let lacks_something = !queries(state, cluster).is_empty() || stack_without_chart(state, cluster).is_some();
+    if lacks_something && state.model.now.since(since) < RECORDS_TIMEOUT {
         return;
     }
     let one = &state.model.clusters[cluster];

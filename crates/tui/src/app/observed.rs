@@ -85,6 +85,7 @@ fn is_about_services(seen: &Observation) -> bool {
         Observation::Services(_)
             | Observation::Postmortem(..)
             | Observation::Logs(_)
+            | Observation::ChartLogs(_)
             | Observation::Usage(_)
             | Observation::ServiceIds(_)
             | Observation::SomeServices(_)

@@ -1,11 +1,12 @@
-//! What is read of running services: their logs, and of those in sight their usage and where databases ran before.
+//! What is read of running services: their logs, the chart of the selected stack, and of those in sight their usage and where databases ran before.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::{concerns, running_logs};
 use pinnace_core::image::registry::FactQuery;
-use pinnace_core::swarm::Service;
+use pinnace_core::report::chart;
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::world::{ConnectionState, MEASURED_TASKS};
 
 use crate::app::State;
@@ -34,6 +35,11 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
 
     let mut services = in_sight(state);
     let mut wants = running_logs::routine_queries(world, &cluster.facts, &services, model.now);
+    // Until the first key, one reading will do.
+    if let Some(stack) = charted_stack(state).filter(|stack| model.last_key.is_some() || !chart::was_read(world, stack))
+    {
+        wants.extend(chart::watch_queries(world, &cluster.facts, stack, model.now));
+    }
     if model.is_in_use() {
         wants.extend(running_logs::close_queries(world, &cluster.facts, &services, model.now));
     }
@@ -66,9 +72,23 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     wants
 }
 
+/// Returns whether a chart is being kept current, so that time alone calls for another reading.
+pub(super) fn renews_chart(state: &State) -> bool {
+    state.model.last_key.is_some() && charted_stack(state).is_some()
+}
+
+/// Returns the stack whose chart has to be kept current. The chart in the pane stands still once nobody has pressed a key for a while.
+fn charted_stack(state: &State) -> Option<&GroupKey> {
+    match state.screens.last() {
+        Some(OpenScreen::Activity(screen)) => state.model.is_in_use().then_some(&screen.group),
+        Some(_) => None,
+        None => fleet::pane_view::charted_stack(&state.fleet).filter(|_| state.model.unused_for() < WATCHED),
+    }
+}
+
 /// Lists the selected service, the rows on the screen, and the members of their groups, which may be folded.
 fn in_sight(state: &State) -> Vec<&Service> {
-    if !matches!(state.screens.last(), None | Some(OpenScreen::Service(_))) {
+    if !matches!(state.screens.last(), None | Some(OpenScreen::Service(_) | OpenScreen::Activity(_))) {
         return Vec::new();
     }
     let world = state.model.world();

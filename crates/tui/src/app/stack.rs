@@ -13,6 +13,7 @@ use crate::model::nodes::WatchedNode;
 use crate::motion::ListState;
 use crate::msg::Effect;
 use crate::prompts::{FooterInputPurpose, PinTarget};
+use crate::screens::activity::ActivityState;
 use crate::screens::change::{self, ChangeScreenState};
 use crate::screens::chooser::{self, ChooserState};
 use crate::screens::fleet::cluster_lists::follow_screen;
@@ -41,6 +42,7 @@ pub enum OpenScreen {
     Change(ChangeScreenState),
     Chooser(Box<ChooserState>),
     Releases(ReleasesState),
+    Activity(ActivityState),
     Image(Box<ImageState>),
     Outdated(Box<OutdatedState>),
     Usage(Box<UsageState>),
@@ -57,6 +59,7 @@ impl OpenScreen {
             Self::Plan(screen) => &**screen,
             Self::Change(screen) => screen,
             Self::Releases(screen) => screen,
+            Self::Activity(screen) => screen,
             Self::Chooser(screen) => &**screen,
             Self::Image(screen) => &**screen,
             Self::Outdated(screen) => &**screen,
@@ -74,6 +77,7 @@ impl OpenScreen {
             Self::Plan(screen) => &mut **screen,
             Self::Change(screen) => screen,
             Self::Releases(screen) => screen,
+            Self::Activity(screen) => screen,
             Self::Chooser(screen) => &mut **screen,
             Self::Image(screen) => &mut **screen,
             Self::Outdated(screen) => &mut **screen,
@@ -97,7 +101,8 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Outdated => pins::outdated::ACTIONS,
         KeyContext::Logs => logs::ACTIONS,
         KeyContext::Image => image_details::ACTIONS,
-        KeyContext::Messages
+        KeyContext::Activity
+        | KeyContext::Messages
         | KeyContext::Variables
         | KeyContext::Help
         | KeyContext::Ask
@@ -143,6 +148,7 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
         Destination::Change { cluster, group, id } => OpenScreen::Change(ChangeScreenState::new(cluster, group, id)),
 
         Destination::Releases { cluster, group } => OpenScreen::Releases(ReleasesState::new(cluster, group)),
+        Destination::Activity { cluster, group } => OpenScreen::Activity(ActivityState::new(cluster, group)),
         Destination::Usage(cluster) => OpenScreen::Usage(Box::new(UsageState::new(model, cluster))),
         Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(cluster))),
         Destination::Image(image) => {

@@ -273,6 +273,8 @@ fn type_in(state: &mut State, c: char) -> bool {
 pub enum TickRate {
     /// Every minute: only ages change.
     Minutes,
+    /// Every five seconds: an activity chart moves on.
+    Chart,
     /// Every second: a change is running, or news waits to be compared with the history.
     Seconds,
     /// Every 150 ms: an edit of the pins waits for a pause in typing, or a new plan for the time to read it.
@@ -284,6 +286,7 @@ impl TickRate {
     pub fn interval(self) -> Duration {
         match self {
             Self::Minutes => Duration::from_secs(60),
+            Self::Chart => Duration::from_secs(5),
             Self::Seconds => Duration::from_secs(1),
             Self::Quiet => Duration::from_millis(150),
         }
@@ -308,6 +311,8 @@ pub fn pace(state: &State) -> TickRate {
         || state.model.clusters.iter().any(|(_, one)| one.recorder.has_news())
     {
         TickRate::Seconds
+    } else if super::running_services::renews_chart(state) {
+        TickRate::Chart
     } else {
         TickRate::Minutes
     }

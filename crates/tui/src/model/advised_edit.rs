@@ -9,7 +9,7 @@ use pinnace_core::text::command::Flag;
 use super::Model;
 use super::clusters::ClusterId;
 
-/// `None` also where the cluster is read-only.
+/// Only the kind of a limit matters, because the operator types its value. `None` also where the cluster is read-only.
 pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service) -> Option<Flag> {
     let world = &model.clusters[cluster].world;
     if model.guard(cluster).read_only().is_some() {
@@ -21,12 +21,12 @@ pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service)
     });
     let is_failing = world.state(&service.id).is_trouble();
     if (is_failing || edit.is_none()) && outgrows_memory_limit(world, service) {
-        return Some(Flag::LimitMemory);
+        return service.memory_limit.map(Flag::LimitMemory);
     }
     edit
 }
 
 /// Returns whether the window of variables can open with the line for these options of `set`.
 pub(crate) fn is_edit(flags: &[Flag]) -> bool {
-    matches!(flags, [Flag::LimitMemory | Flag::LimitCpu | Flag::ConstraintAdd(_)])
+    matches!(flags, [Flag::LimitMemory(_) | Flag::LimitCpu(_) | Flag::ConstraintAdd(_)])
 }

@@ -4,9 +4,8 @@ use pinnace_core::diagnosis::cause::{causes, root_cause, way_before_last_deploy}
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, Service, member_of};
-use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::world::World;
+use pinnace_core::world::{Undo, World};
 
 use crate::model::Model;
 use crate::model::selection::Selection;
@@ -21,11 +20,11 @@ pub(crate) struct RootOffer {
 pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffer> {
     let one = model.clusters.get(selection.cluster)?;
     let world = &one.world;
-    let (root, remedy) = shared_root(world, selection)?;
+    let (root, undo) = shared_root(world, selection)?;
     let (group, scope) = selection.planned().ok()?;
     let its_group = GroupKey::of(root);
     let name = clean(&if its_group == group { member_of(root) } else { root.name.clone() });
-    if let Command::Scale(_, count) = remedy {
+    if let Undo::Stop(count) = undo {
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name: format!("{name}'s stop") });
     }
@@ -37,7 +36,7 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
     Some(RootOffer { goal: Goal::Back { group: its_group, scope, to: None }, name })
 }
 
-fn shared_root<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Command)> {
+fn shared_root<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a Service, Undo)> {
     let roots = &causes(world).roots;
     if roots.is_empty() {
         return None;
@@ -47,7 +46,7 @@ fn shared_root<'a>(world: &'a World, selection: &Selection<'_>) -> Option<(&'a S
     let is_selected = |service: &Service| selection.service_id().is_ok_and(|id| *id == service.id);
     let members = world.member_ids(&group).iter().filter_map(|id| world.services.get(id));
     let mut victims = members.filter(|service| scope.holds(service) && (is_failing(service) || is_selected(service)));
-    let (root, remedy) = root_cause(world, victims.next()?)?;
+    let (root, undo) = root_cause(world, victims.next()?)?;
     let is_shared = victims.all(|other| roots.get(&root.id).is_some_and(|root| root.victims.contains(&other.id)));
-    is_shared.then_some((root, remedy?))
+    is_shared.then_some((root, undo?))
 }

@@ -20,8 +20,6 @@ pub enum Unavailable {
     Gone,
     /// Marks on services or nodes that no longer exist.
     MarksGone,
-    /// No task that waits for a node.
-    NothingPending,
     /// No known earlier image that ran well.
     NoRollbackTarget,
     /// A rollback that was already made and still stands, with the name of its change.
@@ -102,7 +100,6 @@ impl std::fmt::Display for Unavailable {
             Self::NothingToFold => "nothing to fold here",
             Self::Gone => "the service no longer exists",
             Self::MarksGone => "what you marked no longer exists",
-            Self::NothingPending => "no task of this service waits for a node",
             Self::NoRollbackTarget => "no earlier image of this service is known",
             Self::AlreadyRolledBack(change) => {
                 return write!(f, "already rolled back by change {change}, and no other image is known");

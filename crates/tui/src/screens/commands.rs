@@ -117,6 +117,14 @@ pub(crate) fn open_service(selection: &Selection<'_>) -> Resolution {
     Ok(Intent::Open(Destination::Service { cluster: selection.cluster, id, name, group: selection.group()?.clone() }))
 }
 
+pub(crate) fn open_activity(selection: &Selection<'_>) -> Resolution {
+    let group = selection.group()?.clone();
+    if group == GroupKey::nodes() {
+        return Err(Unavailable::NotHere);
+    }
+    Ok(Intent::Open(Destination::Activity { cluster: selection.cluster, group }))
+}
+
 /// Returns the group, if all of it is selected and no service.
 fn whole_group<'a>(selection: &'a Selection<'_>) -> Option<&'a GroupKey> {
     let is_whole = selection.service.is_none() && selection.scope == Some(Scope::Group);
@@ -336,10 +344,9 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
         .ok_or(Unavailable::NoNode)
 }
 
-/// Checks whether a task of the selected service waits for a node.
-pub(crate) fn check_pending(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
-    let is_pending = waits_for_placement(&model.clusters[selection.cluster].world, selection.service_id()?);
-    if is_pending { Ok(()) } else { Err(Unavailable::NothingPending) }
+/// Returns whether a task of the selected service waits for a node.
+pub(crate) fn is_pending(model: &Model, selection: &Selection<'_>) -> bool {
+    selection.service_id().is_ok_and(|id| waits_for_placement(&model.clusters[selection.cluster].world, id))
 }
 
 /// Returns whether the selected service has no other trouble than its place: its node takes no tasks, or no node has room for it.

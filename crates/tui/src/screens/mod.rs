@@ -3,6 +3,7 @@
 //! A screen sees the [`Model`] and its own state: never the stack of screens, a dialog, or another screen. What two of
 //! them share is in the model, in the widgets, or in [`commands`].
 
+pub(crate) mod activity;
 pub(crate) mod change;
 pub mod chooser;
 pub mod commands;
@@ -245,6 +246,11 @@ pub enum Destination {
     },
 
     Releases {
+        cluster: ClusterId,
+        group: GroupKey,
+    },
+    /// The activity chart of a group.
+    Activity {
         cluster: ClusterId,
         group: GroupKey,
     },

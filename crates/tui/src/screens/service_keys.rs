@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::cause::erring::Erring;
+use pinnace_core::diagnosis::Attribution;
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::{short, without_digest};
 use pinnace_core::swarm::{GroupKey, ServiceMode};
@@ -31,8 +31,10 @@ pub(crate) fn of(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) 
     keys.truncate(URGENT);
     let world = &model.clusters[selection.cluster].world;
     let service = selection.service_id().ok().and_then(|id| world.services.get(id));
-    let is_cleared = service.and_then(|service| Erring::of(world, service)).is_some_and(|error| error.clears_deploy());
-    let (first, later) = if is_cleared { (Action::Logs, Action::Rollback) } else { (Action::Rollback, Action::Logs) };
+    let logs_errors = service.and_then(|service| Attribution::of_errors(world, service));
+    let has_other_errors = logs_errors.is_some_and(|blamed| !blamed.blames_deploy());
+    let (first, later) =
+        if has_other_errors { (Action::Logs, Action::Rollback) } else { (Action::Rollback, Action::Logs) };
     keys.extend([first, Action::PickImage, Action::Pins, later, Action::Why]);
     keys
 }

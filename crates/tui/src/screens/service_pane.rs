@@ -4,11 +4,11 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use pinnace_core::diagnosis::cause::erring::{Erring, describe_log};
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::concerns;
-use pinnace_core::diagnosis::{Diagnosis, SuspectKind, health_check};
+use pinnace_core::diagnosis::log_facts::{describe_evidence, describe_log};
+use pinnace_core::diagnosis::{Diagnosis, ServiceReport, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
 use pinnace_core::reference::{apart, digest_of, short, without_digest};
@@ -27,7 +27,7 @@ use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::{Model, ago_in_words};
 use crate::prompts::TextDialog;
 use crate::screens::Screen;
-use crate::screens::remedy::{self, diagnosis};
+use crate::screens::remedy;
 use crate::widgets::live_log::LiveLog;
 use crate::widgets::pane::{LabelledText, Pane, TIME, Title, labelled};
 use crate::widgets::styled_text::{StyledText, dotted};
@@ -79,27 +79,33 @@ pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledTe
 struct ServiceFacts {
     /// The cause and the next step. They are never cut.
     conclusion: Vec<LabelledText>,
+    /// The excerpt from the log of a failed task. The pane shows that log itself.
+    quoted: Vec<LabelledText>,
     evidence: Vec<LabelledText>,
 }
 
 impl ServiceFacts {
     fn of(model: &Model, screen: &dyn Screen, cluster: &ClusterState, service: &Service) -> Self {
-        let found = diagnosis(cluster, service);
+        let report = ServiceReport::of(&cluster.world, &cluster.facts, service);
+        let found = report.diagnosis.clone().unwrap_or_default();
         let mut evidence = reported(model, cluster, service, &found);
         let mut unmeasured = usage::unmeasured(model, &cluster.world, service);
         evidence.extend(usage::measured(model, &cluster.world, service));
         // Without figures that it goes on from, it comes last.
         evidence.extend(unmeasured.take_if(|line| line.label.is_empty()));
-        evidence.extend(circumstances(model, cluster, service, &found));
+        evidence.extend(circumstances(model, cluster, &report, &found));
         evidence.extend(image(model, cluster, service));
         evidence.extend(unmeasured);
-        let mut conclusion = conclusion(model, screen, &found);
-        if let Some(erring) = Erring::of(&cluster.world, service) {
-            conclusion.splice(..0, erring.cause().map(|cause| LabelledText::new("cause", StyleRole::Text, cause)));
-            conclusion.push(LabelledText::new("logging", StyleRole::Waiting, clean(&erring.describe())));
-            conclusion.extend(erring.evidence().map(|counts| LabelledText::new("", StyleRole::Text, counts)));
+        let mut conclusion = labelled("cause", StyleRole::Text, report.attribution.describe_error_cause());
+        conclusion.extend(causes(&found));
+        conclusion.extend(remedy::describe(model, screen, &report).map(|text| LabelledText { label: "next", text }));
+        if let Some(error) = cluster.world.recurring_error(&service.id) {
+            conclusion.push(LabelledText::new("logging", StyleRole::Waiting, clean(&error.describe())));
+            conclusion.extend(labelled("", StyleRole::Text, describe_evidence(&cluster.world, service)));
         }
-        Self { conclusion, evidence }
+        let role = if found.quotes_error { StyleRole::Failing } else { StyleRole::Text };
+        let quoted = found.log_lines().into_iter().map(|(label, text)| LabelledText::new(label, role, text)).collect();
+        Self { conclusion, quoted, evidence }
     }
 }
 
@@ -112,7 +118,7 @@ pub(crate) fn pane<'a>(
     lines: usize,
 ) -> Pane<'a> {
     let cluster = &model.clusters[screen.selection(model).cluster];
-    let ServiceFacts { conclusion, evidence } = ServiceFacts::of(model, screen, cluster, service);
+    let ServiceFacts { conclusion, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
     let log = ShownLog::of(model, &cluster.world, service);
 
     let mut pane = Pane::new(model, title);
@@ -132,27 +138,26 @@ pub(crate) fn pane<'a>(
 /// Returns all that the pane could say, for a window.
 pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> TextDialog {
     let cluster = &model.clusters[screen.selection(model).cluster];
-    let ServiceFacts { conclusion, evidence } = ServiceFacts::of(model, screen, cluster, service);
-    let quoted = labelled(diagnosis(cluster, service).log_lines());
+    let ServiceFacts { conclusion, quoted, evidence } = ServiceFacts::of(model, screen, cluster, service);
     let digest = digest_of(service.image()).map(|digest| LabelledText::new("digest", StyleRole::Dim, digest.as_str()));
 
     let facts = conclusion.into_iter().chain(quoted).chain(evidence).chain(digest);
     TextDialog::of_facts(clean(&service.name), facts.collect())
 }
 
-fn conclusion(model: &Model, screen: &dyn Screen, found: &Diagnosis) -> Vec<LabelledText> {
-    let first = found.suspects.first();
+/// Lists the first suspect, the proven ones, and the victims.
+fn causes(found: &Diagnosis) -> Vec<LabelledText> {
     // Of failures that are over, an unknown cause is no news.
-    let is_worth_saying = first.is_none_or(|first| found.is_wrong || first.kind != SuspectKind::Unknown);
-    let mut facts = labelled(found.cause_lines());
-    facts.retain(|fact| is_worth_saying && !["possible", "next"].contains(&fact.label));
-    if let Some(cause) = facts.iter_mut().find(|fact| fact.label == "cause").filter(|_| !found.is_wrong) {
-        cause.label = "earlier";
-        cause.text.insert(0, (StyleRole::Text, "tasks failed; ".to_owned()));
+    if !found.is_wrong && found.suspects.first().is_some_and(|first| first.kind == SuspectKind::Unknown) {
+        return Vec::new();
     }
-    facts.extend(
-        found.next.iter().map(|next| LabelledText { label: "next", text: remedy::describe(model, screen, next) }),
-    );
+    let mut facts = if found.is_wrong {
+        labelled("cause", StyleRole::Text, found.describe_cause())
+    } else {
+        labelled("earlier", StyleRole::Text, found.describe_cause().map(|cause| format!("tasks failed; {cause}")))
+    };
+    facts.extend(labelled("also", StyleRole::Text, found.further_causes(true)));
+    facts.extend(labelled("affects", StyleRole::Text, found.describe_victims()));
     facts
 }
 
@@ -216,15 +221,19 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
 }
 
 /// Lists the facts and events around a trouble that its cause does not name, and the other suspects.
-fn circumstances(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
-    if !found.is_wrong && concerns::of(&cluster.world, service).is_empty() {
+fn circumstances(
+    model: &Model,
+    cluster: &ClusterState,
+    report: &ServiceReport<'_>,
+    found: &Diagnosis,
+) -> Vec<LabelledText> {
+    if !found.is_wrong && report.concerns.is_empty() {
         return Vec::new();
     }
-    let mut around = Circumstances::of(&cluster.world, &cluster.facts, service).beside_running_log();
-    around.events.retain(|event| found.suspects.first().is_none_or(|first| !event.is_told_by(first)));
-    around.known_since.take_if(|_| around.events.is_empty());
-    let possible = found.cause_lines().into_iter().filter(|(label, _)| *label == "possible");
-    labelled(around.beside_suspects(&found.suspects).lines(model.now).into_iter().chain(possible))
+    let around = Circumstances::of(&cluster.world, &cluster.facts, report.service, &report.attribution);
+    let facts = labelled("facts", StyleRole::Text, around.all_facts());
+    let events = labelled("recently", StyleRole::Dim, around.describe_events(model.now, false));
+    [facts, events, labelled("possible", StyleRole::Dim, found.further_causes(false))].concat()
 }
 
 /// Names the image, its pin, and what its registry says of it.

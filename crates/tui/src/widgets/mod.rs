@@ -1,5 +1,6 @@
 //! Widgets: drawing code shared by screens and dialogs. They draw from data or from the model.
 
+pub(crate) mod chart;
 pub(crate) mod counts;
 pub mod editor;
 pub(crate) mod finding;

@@ -29,7 +29,12 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     let mut summary = Summary::default();
     summary.lines.push(LabelledText { label: "state", text: standing(world, node) });
     let diagnosis = diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default();
-    summary.lines.extend(labelled(diagnosis.lines()));
+    let role = if diagnosis.quotes_error { StyleRole::Failing } else { StyleRole::Text };
+    summary.lines.extend(diagnosis.log_lines().into_iter().map(|(label, text)| LabelledText::new(label, role, text)));
+    summary.lines.extend(
+        diagnosis.cause_lines().into_iter().map(|(label, text)| LabelledText::new(label, StyleRole::Text, text)),
+    );
+    summary.lines.extend(labelled("next", StyleRole::Hint, diagnosis.next.map(|next| next.to_string())));
     if let Some(used) = world.node_usage(&node.id) {
         for (label, gauge) in [("CPU", used.cpu()), ("memory", used.memory()), ("disk", used.disk())] {
             summary.put(label, usage::role(&gauge), &gauge.text);

@@ -105,21 +105,14 @@ impl<'a> Pane<'a> {
 /// The width of the time before a line of a log.
 pub(crate) const TIME: usize = 10;
 
-/// Gives the labelled lines of a diagnosis their styles.
-pub(crate) fn labelled(lines: impl IntoIterator<Item = (&'static str, String)>) -> Vec<LabelledText> {
-    let mut role = StyleRole::Text;
-    let mut facts = Vec::new();
-    for (label, text) in lines {
-        role = match label {
-            "" => role,
-            "error" | "logging" => StyleRole::Failing,
-            "next" => StyleRole::Hint,
-            "possible" | "log" | "recently" => StyleRole::Dim,
-            _ => StyleRole::Text,
-        };
-        facts.push(LabelledText::new(label, role, text));
-    }
-    facts
+/// Makes facts of some texts. Only the first one gets the label.
+pub(crate) fn labelled(
+    label: &'static str,
+    role: StyleRole,
+    texts: impl IntoIterator<Item = String>,
+) -> Vec<LabelledText> {
+    let labels = std::iter::once(label).chain(std::iter::repeat(""));
+    labels.zip(texts).map(|(label, text)| LabelledText::new(label, role, text)).collect()
 }
 
 impl TextDialog {

@@ -276,6 +276,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Usage(_)
         | FactQuery::Postmortem { .. }
         | FactQuery::Logs(_)
+        | FactQuery::ChartLogs(_)
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)

@@ -15,7 +15,7 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_engine::sites::NamedSites;
 
-use pinnace_core::diagnosis::cause::erring::Purpose;
+use pinnace_core::diagnosis::log_watch::Purpose;
 use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::Service;
 use pinnace_core::swarm::{GroupKey, member_of};

@@ -161,7 +161,7 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: Option<&Cha
     let mut document = fate(entry);
     let Some(result) = result else { return document };
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
-    let mut lines = diagnosis.map(|found| Diagnosis { next: None, ..found.clone() }.lines()).unwrap_or_default();
+    let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
     lines.extend(result.progress.log_checks.values().flat_map(LogCheck::bad_news).map(|news| ("log", news)));
     if result.outcome.verdict == Verdict::Failed {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {

@@ -6,7 +6,7 @@ mod verify;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::diagnosis::cause::erring::Purpose;
+use pinnace_core::diagnosis::log_watch::Purpose;
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};

@@ -53,16 +53,17 @@ async fn a_hotfix_that_did_not_help_clears_no_deploy() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_deploy_of_a_neighbour_is_possible_only_just_before_the_errors() {
-    for (before, is_named) in [(10, true), (500, false)] {
+async fn a_deploy_of_a_neighbour_is_a_fact_however_close_it_is_to_the_errors() {
+    for before in [10, 500] {
         let mut incident = Incident::of(SHOP);
         incident.release(GOOD, JOB, Some((900, DEFECT)));
         pass(900 - before).await;
         incident.deploy(API, GOOD);
         pass(before + 120).await;
         let [cause, command] = incident.advice().await;
-        assert_eq!(cause.starts_with("not known. Possibly shop_api"), is_named, "{cause}");
+        assert!(cause.starts_with("not known.") && !cause.contains(API), "{cause}");
         assert!(command.starts_with("pinnace logs"), "{command}");
+        assert!(incident.swarm.at("node-1").run(&["why", DOCS]).await.has("shop_api changed from 1.0.0 to 1.0.1"));
     }
 }
 
@@ -208,13 +209,13 @@ async fn a_server_that_is_blamed_for_the_errors_of_a_client_heads_their_incident
     incident.scale(WEB, 0);
     incident.release(GOOD, JOB, Some((900, "2026-01-01 10:00:00 ERROR redis refused the connection")));
     pass(890).await;
-    incident.deploy(REDIS, DEAF);
+    incident.edit_task(REDIS, &json!({ "Resources": { "Limits": { "MemoryBytes": 128 << 20 } } }));
     pass(3600).await;
     let operator = incident.swarm.at("node-1");
     let status = operator.run(&["status", "shop"]).await;
     assert!(status.has("shop_redis: likely breaks shop_docs") && status.has("affects"), "{status:#?}");
     assert_eq!(status.out.matches("pinnace rollback").count(), 1, "{status:#?}");
-    assert!(status.has("shop_redis changed from 1.0.0 to 1.0.7"), "{status:#?}");
+    assert!(status.has("shop_redis changed its resources (memory 256 MiB → 128 MiB)"), "{status:#?}");
     assert_eq!(rolled_back_by(&operator, &["shop"]).await, [REDIS]);
     operator.run(&["why", "shop"]).await.exit(0);
     let own = operator.run(&["rollback", DOCS, "--dry-run"]).await;
@@ -237,7 +238,7 @@ async fn calls_that_all_fail_on_one_node_are_said_to() {
         incident.edit_container(DOCS, &json!({ "Env": variables.collect::<Vec<_>>() }));
         pass(60).await;
         let said = incident.swarm.at("node-1").run(&["why", DOCS]).await;
-        assert_eq!(said.has("the failing calls all end on node-"), is_said, "{said:#?}");
+        assert_eq!(said.has("and not to its tasks on node-"), is_said, "{said:#?}");
         assert!(said.has("ETIMEDOUT"), "{said:#?}");
     }
 }

@@ -136,7 +136,7 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
     desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
     for _ in 0..300 {
         desk.pass(100, |_| ()).await;
-        assert!(!["why pending", "up-again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
+        assert!(!["\n W why", "up-again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
     }
     for keys in ["", "enter"] {
         desk.press(keys);

@@ -49,17 +49,17 @@ async fn the_previous_revision_and_the_first_requests_decide() {
     for (before, seconds, first, later, cause, command) in [
         (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs"),
         (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs"),
-        (JOB, 600, JOB, Some((150, DEFECT)), "likely not its last deploy", "pinnace logs"),
-        (SERVED, 600, SERVED, Some((150, FAILED)), "likely not its last deploy", "pinnace logs"),
+        (JOB, 600, JOB, Some((150, DEFECT)), "not known. The tasks of its last deploy first ran", "pinnace logs"),
+        (SERVED, 600, SERVED, Some((150, FAILED)), "not known. The tasks of its last deploy first ran", "pinnace logs"),
         (DEFECT, 600, DEFECT, None, "likely: its own deploy from 1.0.0 to 1.0.1", "pinnace rollback shop_docs"),
         (DEFECT, 4000, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
-        (JOB, 7, DEFECT, None, "not known. Possibly its own deploy", "pinnace logs"),
+        (JOB, 7, DEFECT, None, "", "pinnace logs"),
         (
             JOB,
             600,
             "2026-01-01 10:00:00 ERROR the payment provider timed out",
             None,
-            "not known. Possibly",
+            "not known. The errors began with its last deploy, but",
             "pinnace logs",
         ),
     ] {
@@ -70,6 +70,7 @@ async fn the_previous_revision_and_the_first_requests_decide() {
             pass(late).await;
             let advice = incident.advice().await;
             assert!(advice[0].starts_with(cause) && advice[1].starts_with(command), "{advice:?}\n{}", incident.story);
+            assert_eq!(advice[0].starts_with("likely"), command.contains("rollback"), "{advice:?}");
         }
     }
 }
@@ -119,30 +120,19 @@ async fn a_rollback_passes_over_a_release_that_logged_errors_too() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_changed_is_blamed_although_its_client_changed_too() {
+async fn nobody_is_blamed_if_a_client_changed_together_with_the_server_that_its_error_names() {
     let mut incident = Incident::after_release(JOB, 600).await;
     incident.deploy(REDIS, DEAF);
     incident.release(ALSO_GOOD, REFUSED, None);
     pass(120).await;
     let [cause, command] = incident.advice().await;
-    assert!(
-        cause.starts_with("likely: shop_redis changed") && command.starts_with("pinnace rollback shop_redis"),
-        "{cause} {command}"
-    );
-
-    let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
-    desk.wait("the blame", 10, |text| text.contains("likely because of shop_redis")).await;
-    desk.key_in("/docs\n");
-    desk.press("end");
-    desk.wait("the key", 10, |text| text.contains(" R roll back redis")).await;
-    desk.press("R");
-    desk.wait("the plan", 10, |text| text.contains("Roll back shop_redis")).await;
+    assert!(cause.starts_with("not known") && command.starts_with("pinnace logs shop_redis"), "{cause} {command}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
+async fn a_server_is_blamed_if_it_stops_but_not_for_the_timing_of_its_deploy() {
     for (stops, line, command) in [
-        (false, "JsonException: no decimal at $.amount", "pinnace rollback shop_redis"),
+        (false, "JsonException: no decimal at $.amount", "pinnace logs shop_docs"),
         (true, REFUSED, "pinnace scale shop_redis=1"),
     ] {
         let mut incident = Incident::after_release(JOB, 600).await;
@@ -157,7 +147,34 @@ async fn a_server_is_blamed_if_it_changes_or_stops_after_an_innocent_deploy() {
         pass(120).await;
         let advice = incident.advice().await;
         assert!(advice[1].starts_with(command), "{advice:?}");
-        assert!(incident.follow_advice().await.exit(0).has(REDIS));
+        incident.follow_advice().await.exit(0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deploy_is_not_blamed_once_the_error_has_outlasted_its_rollback() {
+    // Every new task fails, whatever its image, as after a password was changed.
+    let mut incident = Incident::after_release(SERVED, 0).await;
+    let variables = [format!("SIM_LOGS={FAILED}"), format!("SIM_LOGS_LATER=400 {SERVED}")];
+    incident.edit_container(DOCS, &json!({ "Env": variables }));
+    pass(900).await;
+    incident.deploy(DOCS, ALSO_GOOD);
+    pass(120).await;
+    assert!(incident.advice().await[1].starts_with("pinnace rollback"));
+    incident.follow_advice().await.exit(5);
+    let [cause, command] = incident.advice().await;
+    assert!(cause.contains("went on after the rollback") && command.starts_with("pinnace logs"), "{cause} {command}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn errors_that_ended_before_the_rollout_did_get_no_rollback() {
+    for (until, is_advised) in [("4", false), ("", true)] {
+        let mut incident = Incident::after_release(SERVED, 600).await;
+        let variables = ["SIM_LOGS=GET /products 200".to_owned(), format!("SIM_LOGS_EVERY=500@..{until} {FAILED}")];
+        incident.edit(DOCS, &json!({ "UpdateConfig": { "Monitor": 15_000_000_000_u64 }, "TaskTemplate": { "ContainerSpec": { "Env": variables } } }));
+        pass(45).await;
+        let said = incident.swarm.at("node-1").run(&["why", DOCS]).await;
+        assert!(said.has("POST /checkout 500") && said.has("pinnace rollback") == is_advised, "{said:#?}");
     }
 }
 
@@ -189,12 +206,12 @@ async fn errors_that_stop_are_over_within_seconds() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_rollback_of_a_cleared_deploy_is_not_among_the_first_keys() {
+async fn the_rollback_of_a_deploy_that_is_not_blamed_is_not_among_the_first_keys() {
     let mut incident = Incident::after_release(JOB, 600).await;
     incident.release(ALSO_GOOD, JOB, Some((150, DEFECT)));
     pass(180).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the verdict", 5, |text| text.contains("not its last deploy")).await;
+    desk.wait("the verdict", 5, |text| text.contains("first ran for 3 min")).await;
     assert!(desk.lines()[23].starts_with(" l logs  I image  p pins  R"), "{}", desk.text());
 }
 

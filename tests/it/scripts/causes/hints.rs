@@ -33,7 +33,7 @@ async fn the_update_that_mended_a_service_is_not_blamed() {
     pass(60).await;
     let said = incident.swarm.at("node-3").run(&["why", "shop_files"]).await.exit(0);
     assert!(said.has("recovered") && said.has("ran out of memory"), "{said:?}");
-    assert!(!said.has("512") && !said.has("undone"), "{said:?}");
+    assert!(!said.has("limit 512") && !said.has("undone"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -68,7 +68,11 @@ async fn log_calls(failing: usize) -> [usize; 2] {
 
 #[tokio::test(start_paused = true)]
 async fn calls_for_logs_do_not_grow_with_the_failing_services() {
-    assert_eq!(log_calls(0).await, [14, 14], "one for each task that runs");
+    assert_eq!(
+        log_calls(0).await,
+        [14, 14 + 4],
+        "one for each task that runs, and again for the chart of the first stack"
+    );
     let (few, many) = (log_calls(40).await, log_calls(160).await);
     assert!((14 + 1..=14 + 12).contains(&many[0]) && (1..=few[1]).contains(&many[1]), "{few:?}, then {many:?}");
 }

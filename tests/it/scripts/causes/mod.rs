@@ -2,6 +2,7 @@
 
 mod advice;
 mod answers;
+mod chart;
 mod circumstances;
 mod clocks;
 mod console;

@@ -14,7 +14,7 @@ async fn logging(line: &str) -> Incident {
 async fn a_row_shows_errors_without_a_key_until_they_end() {
     let mut incident = logging("ERROR no such table").await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the error", 5, |text| text.contains("ERROR no such table, since its deploy")).await;
+    desk.wait("the error", 5, |text| text.contains("  no such table, since its deploy")).await;
     incident.edit_container("shop_docs", &json!({ "Env": [] }));
     desk.wait("its end", 90, |text| text.contains("services healthy")).await;
 }

@@ -165,14 +165,6 @@ async fn the_old_tasks_last_three_minutes_are_compared() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_deploy_is_a_possible_cause_for_two_minutes() {
-    for (second, origin) in [(115, "possibly since its deploy"), (125, "from well after its deploy")] {
-        let (good, bad) = (format!("1000@..{second} POST /orders 201"), format!("1000@{second}.. POST /orders 500"));
-        has_origin(&[(&[ORDERS], 200), (&[&good, &bad], 160)], origin).await;
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn an_earlier_deploy_is_blamed_if_it_was_replaced_within_an_hour() {
     for (seconds, origin) in [(3500, "since an earlier deploy"), (3700, "older than its deploy")] {
         has_origin(&[(&[ORDERS], 200), (&[FAILED_ORDERS], seconds), (&[FAILED_ORDERS], 30)], origin).await;
@@ -180,14 +172,19 @@ async fn an_earlier_deploy_is_blamed_if_it_was_replaced_within_an_hour() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_neighbours_deploy_is_a_possible_cause_for_two_minutes() {
-    for (seconds, is_named) in [(110, true), (130, false)] {
-        let lines = ["1000@..1000 POST /orders 201", "1000@1000.. POST /orders 500"];
-        let mut incident = Incident::of_revisions(&[(&lines, 1000 - seconds)]).await;
-        incident.deploy("shop_files", GOOD);
-        pass(seconds + 30).await;
+async fn a_restart_is_advised_once_an_unused_address_has_been_called_for_half_a_minute() {
+    for (seconds, is_advised) in [(27, false), (33, true)] {
+        let mut incident = Incident::of(SHOP);
+        let (_, tasks) = incident.swarm.ask("node-1", http::Method::GET, "/tasks", &[]).await;
+        let docs = incident.swarm.sim.with(|world| world.find_service(DOCS).unwrap().id.to_string());
+        let tasks: Vec<Value> = serde_json::from_str(&tasks).unwrap();
+        let own =
+            &tasks.iter().find(|task| task["ServiceID"] == docs).unwrap()["NetworksAttachments"][0]["Addresses"][0];
+        let (subnet, _) = own.as_str().unwrap().rsplit_once('.').unwrap();
+        let error = format!("1000@200.. 2026-01-01 10:00:00 ERROR connect EHOSTUNREACH {subnet}.199:8080");
+        incident.run_revision(&["1000@..200 INFO job done", &error], 200 + seconds).await;
         let said = incident.why().await;
-        assert!(said.has("POST /orders 500") && said.has("Possibly") == is_named, "{seconds} s: {said:?}");
+        assert!(said.has("has the address") && said.has("pinnace redeploy shop_docs") == is_advised, "{said:?}");
     }
 }
 
@@ -236,7 +233,7 @@ async fn warnings_push_no_error_out() {
     let warnings: Vec<String> = ('a'..='z').map(|kind| format!("500 WARN TypeError: {kind} is null")).collect();
     let lines: Vec<&str> = warnings.iter().map(String::as_str).chain(["5000 ERROR no table"]).collect();
     let row = Incident::of_revisions(&[(&lines, 60)]).await.row().await;
-    assert!(row["concerns"][0]["text"].as_str().is_some_and(|text| text.contains("ERROR no table")), "{row}");
+    assert!(row["concerns"][0]["text"].as_str().is_some_and(|text| text.contains("no table")), "{row}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,26 +2,21 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use super::Attribution;
 use super::complaint::Complaint;
 use super::prepare;
 use super::suspect::{Cause, Link, Suspect, decide};
 use super::trouble::{Trouble, was_failing};
 use super::used_service::{Event, UsedService};
+use crate::diagnosis::NEIGHBOURS;
 use crate::history::{Deploy, Past};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, STACK, Service, ServiceMode, has_started};
-use crate::text::command::Command;
 use crate::timeline::Workload;
-use crate::timeline::limits::{SLACK, USUAL_START};
-use crate::world::{ServiceEventKind, World};
-
-/// The most services that are looked at for one diagnosis.
-const VISITS: usize = 32;
-/// Tasks that were made within this time of a write came with it.
-const ROLLOUT: Duration = Duration::from_secs(120);
+use crate::timeline::limits::{ROLLOUT, SLACK, USUAL_START};
+use crate::world::{ServiceEventKind, Undo, World};
 
 #[derive(Default)]
 pub(super) struct Chain<'a> {
@@ -70,7 +65,7 @@ impl<'a> Chain<'a> {
         is_named: bool,
     ) -> Vec<Suspect<'a>> {
         // Of equal suspects, what is down comes first; then what can be undone, and the nearest in time.
-        all.sort_by_key(|used| Reverse((!used.event.is_change(), used.remedy.is_some(), used.at)));
+        all.sort_by_key(|used| Reverse((!used.event.is_change(), used.undo.is_some(), used.at)));
         let mut seen = BTreeSet::new();
         let mut found = Vec::new();
         for used in all.into_iter().filter(|used| seen.insert(used.name)) {
@@ -89,7 +84,7 @@ impl<'a> Chain<'a> {
         let mut found = Vec::new();
         self.path.push(client);
         for service in services {
-            if self.visited.len() >= VISITS || self.is_on_path(service) {
+            if self.visited.len() >= NEIGHBOURS || self.is_on_path(service) {
                 continue;
             }
             self.visited.push(service);
@@ -99,16 +94,16 @@ impl<'a> Chain<'a> {
             } else if let Some(trouble) = Trouble::of(world, service).filter(Trouble::is_down) {
                 let mut suspects = self.suspects(&trouble);
                 decide(&mut suspects);
-                suspects.retain(Suspect::holds);
-                let deployed = trouble.deploy.as_ref().filter(|_| blames_deploy(&suspects)).map(|deploy| deploy.at);
-                match suspects.into_iter().next().map(|first| first.cause) {
-                    Some(Cause::Service(root)) if !matches!(root.event, Event::Returned) => further.push(root),
+                let blamed = Attribution::blaming(suspects);
+                let deployed = trouble.deploy.as_ref().filter(|_| blamed.blames_deploy()).map(|deploy| deploy.at);
+                match blamed.cause() {
+                    Some(Cause::Service(root)) if !matches!(root.event, Event::Returned) => further.push(root.clone()),
                     // Of two that use each other, neither is the root without a cause of its own.
                     None if world.used_by(service).any(|other| self.is_on_path(other)) => {}
                     _ => {
                         let at = deployed.or((!trouble.began.is_forgotten).then_some(trouble.began.at));
-                        let remedy = deployed.map(|_| Command::rollback(&service.name));
-                        found.push(UsedService { remedy, ..UsedService::of(service, Event::Fails, at) });
+                        let undo = deployed.map(|_| Undo::Deploy);
+                        found.push(UsedService { undo, ..UsedService::of(service, Event::Fails, at) });
                     }
                 }
             } else if let Some(health) = world.health(&service.id).filter(|it| it.state == HealthState::Finished) {
@@ -142,23 +137,15 @@ fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     }
     let mut found = prepare::placement(trouble).suspects();
     found.extend(prepare::failure(trouble).and_then(|facts| facts.suspect()));
-    let memory = found
-        .iter()
-        .find(|suspect| matches!(suspect.cause, Cause::Memory | Cause::ProgramMemory))
-        .and_then(|suspect| suspect.link);
-    found.extend(prepare::deploy(trouble, memory).and_then(|facts| facts.suspect()));
+    let lacks_memory = found.iter().any(|suspect| matches!(suspect.cause, Cause::Memory | Cause::ProgramMemory));
+    found.extend(prepare::deploy(trouble, lacks_memory).and_then(|facts| facts.suspect()));
     found
 }
 
-/// Returns whether a service's own deploy is among its causes.
-pub(super) fn blames_deploy(suspects: &[Suspect<'_>]) -> bool {
-    suspects.iter().any(|suspect| suspect.holds() && matches!(suspect.cause, Cause::Deploy(_)))
-}
-
 fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
-    let remedy = Some(Command::Scale(service.name.clone(), world.replicas_before_stop(service)));
+    let undo = Some(Undo::Stop(world.replicas_before_stop(service)));
     let at = world.last_stop(service).map(|(_, at)| at).or(service.updated);
-    UsedService { remedy, ..UsedService::of(service, Event::ScaledToZero, at) }
+    UsedService { undo, ..UsedService::of(service, Event::ScaledToZero, at) }
 }
 
 /// Returns the deploy or the restart with which the tasks of a running service began.
@@ -178,8 +165,8 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
             let at = Some(deploy.at);
             let is_repair = was_failing(world, &timeline, &deploy);
             // To undo a repair would bring back what failed.
-            let remedy = (!is_repair && !past.has_gone_back()).then(|| Command::rollback(&service.name));
-            Some(UsedService { is_repair, remedy, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
+            let undo = (!is_repair && !past.has_gone_back()).then_some(Undo::Deploy);
+            Some(UsedService { is_repair, undo, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
         }
         _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
     }

@@ -9,7 +9,8 @@ use crate::history::rebuilt::unread_builds;
 use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::without_digest;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::reason::reports_wrong_platform;
+use crate::swarm::{GroupKey, Service, Task};
 use crate::time::Time;
 use crate::world::World;
 
@@ -73,6 +74,9 @@ fn open<'a>(
             );
             wants.extend((image.known().is_some() && !facts.exists(&public).answered()).then_some(public));
         }
+        if let Some(task) = trouble.failures.first().filter(|task| has_wrong_platform(&trouble, task)) {
+            wants.extend((!facts.image(&task.image).answered()).then(|| FactQuery::Image(task.image.to_string())));
+        }
         let Some(task) = trouble.witness() else { continue };
         let is_old = world.postmortem(&service.id).zip(now).is_some_and(|((found, read), now)| {
             now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
@@ -91,4 +95,8 @@ fn open<'a>(
         }
     }
     wants
+}
+
+fn has_wrong_platform(trouble: &Trouble<'_>, task: &Task) -> bool {
+    reports_wrong_platform(&task.error) || trouble.last_words().is_some_and(|words| reports_wrong_platform(&words.text))
 }

@@ -3,18 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::chain::{Chain, blames_deploy};
-use super::erring::Erring;
+use super::Attribution;
+use super::chain::Chain;
 use super::prepare;
 use super::rules::node;
 use super::suspect::{Cause, Suspect, decide};
 use super::trouble::Trouble;
-use super::used_service::Event;
 use crate::history::{Past, TargetSearch, default_target, has_own_trouble, widen_to_last_deploy};
 use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
-use crate::text::command::Command;
-use crate::world::{Causes, World};
+use crate::world::{Causes, Undo, World};
 
 /// The most services that are compared.
 const COMPARED: usize = 100;
@@ -25,21 +23,21 @@ pub fn causes(world: &World) -> &Arc<Causes> {
         let all: Vec<_> = troubles.map(|trouble| (Chain::default().suspects(&trouble), trouble)).collect();
         let mut causes = Causes { nodes: shared_nodes(&all), roots: BTreeMap::new() };
         for (suspects, trouble) in all {
-            let suspects = decided(suspects, &trouble, &causes);
+            let blamed = decided(suspects, &trouble, &causes);
             if trouble.health.state.is_trouble()
-                && let Some((root, remedy)) = root_among(&suspects)
+                && let Some((root, undo)) = blamed.root()
             {
                 let root = causes.roots.entry(root.id.clone()).or_default();
                 root.victims.push(trouble.service.id.clone());
-                root.remedy = root.remedy.take().or(remedy);
+                root.undo = root.undo.or(undo);
             }
         }
         let running = world.erring().into_iter().filter(|service| !world.state(&service.id).is_trouble());
         for client in running.take(COMPARED) {
-            if let Some((root, remedy)) = Erring::of(world, client).and_then(Erring::root) {
+            if let Some((root, undo)) = Attribution::of_errors(world, client).and_then(|blamed| blamed.root()) {
                 let root = causes.roots.entry(root.id.clone()).or_default();
                 root.erring.push(client.id.clone());
-                root.remedy = root.remedy.take().or(remedy);
+                root.undo = root.undo.or(undo);
             }
         }
         causes
@@ -54,42 +52,41 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
 pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
     service.memory_limit.is_some()
         && Trouble::of(world, service).is_some_and(|trouble| {
-            !trouble.is_replaced && rank(&trouble).iter().any(|suspect| matches!(suspect.cause, Cause::Memory))
+            !trouble.is_replaced && rank(&trouble).suspects.iter().any(|suspect| matches!(suspect.cause, Cause::Memory))
         })
 }
 
 /// Returns whether others likely crash for the last deploy of a service.
 pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
     let root = causes(world).roots.get(&service.id).filter(|root| !root.victims.is_empty());
-    root.is_some_and(|root| matches!(root.remedy, Some(Command::Rollback(..))))
+    root.is_some_and(|root| root.undo == Some(Undo::Deploy))
 }
 
 /// Returns whether a service has to go back to what worked although its tasks may look healthy: its deploy is blamed for the crashes
 /// or errors of others, or for its own errors.
 pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
-    let remedy = causes(world).roots.get(&service.id).and_then(|root| root.remedy.clone());
-    matches!(remedy.or_else(|| Erring::of(world, service)?.own_remedy()), Some(Command::Rollback(..)))
+    match causes(world).roots.get(&service.id).and_then(|root| root.undo) {
+        Some(undo) => undo == Undo::Deploy,
+        None => Attribution::of_errors(world, service)
+            .and_then(|blamed| blamed.remedy)
+            .is_some_and(|remedy| remedy.rolls_back(service)),
+    }
 }
 
-/// Returns all suspects, those that hold first.
-pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
+/// Ranks the suspects of failed tasks. The result has no remedy yet, because that may depend on what a registry says.
+pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Attribution<'a> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
 }
 
-fn root_among<'a>(suspects: &[Suspect<'a>]) -> Option<(&'a Service, Option<Command>)> {
-    let Cause::Service(used) = &suspects.first().filter(|first| first.holds())?.cause else { return None };
-    (!matches!(used.event, Event::Returned)).then_some((used.service?, used.remedy.clone()))
-}
-
-/// Returns the other service that is likely why one crashes or logs errors, with the way back that pinnace has for it.
-pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Option<Command>)> {
+/// Returns the other service that is likely why this one crashes or logs errors, and what can be undone about it.
+pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Option<Undo>)> {
     if causes(world).roots.is_empty() {
         return None;
     }
     if world.state(&victim.id).is_trouble() {
-        return root_among(&rank(&Trouble::of(world, victim)?));
+        return rank(&Trouble::of(world, victim)?).root();
     }
-    Erring::of(world, victim)?.root()
+    Attribution::of_errors(world, victim)?.root()
 }
 
 /// Finds the default rollback target of a service.
@@ -112,18 +109,15 @@ pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
 
 /// Returns whether the cause of a service's trouble is elsewhere, and not in its revision too.
 pub(crate) fn is_innocent(world: &World, service: &Service) -> bool {
-    let Some(trouble) = Trouble::of(world, service).filter(|_| world.is_unsettled(service)) else { return false };
-    let suspects = rank(&trouble);
-    let is_elsewhere = |first: &Suspect<'_>| matches!(first.cause, Cause::Service(_) | Cause::Node(_) | Cause::Disk);
-    suspects.first().is_some_and(|first| first.holds() && is_elsewhere(first)) && !blames_deploy(&suspects)
+    world.is_unsettled(service) && Trouble::of(world, service).is_some_and(|trouble| rank(&trouble).is_elsewhere())
 }
 
-fn decided<'a>(mut suspects: Vec<Suspect<'a>>, trouble: &Trouble<'a>, causes: &Causes) -> Vec<Suspect<'a>> {
+fn decided<'a>(mut suspects: Vec<Suspect<'a>>, trouble: &Trouble<'a>, causes: &Causes) -> Attribution<'a> {
     let link = node::link(&suspects, !trouble.survivors().is_empty());
     let shared = causes.nodes.iter().filter(|(_, victims)| victims.contains(&trouble.service.id));
     suspects.extend(shared.filter_map(|(id, _)| Some(Suspect::new(Cause::Node(trouble.world.nodes.get(id)?), link))));
     decide(&mut suspects);
-    suspects
+    Attribution::blaming(suspects)
 }
 
 fn shared_nodes(all: &[(Vec<Suspect<'_>>, Trouble<'_>)]) -> BTreeMap<NodeId, Vec<ServiceId>> {

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::used_service::{Event, UsedService};
 use crate::history::Deploy;
-use crate::swarm::Node;
 use crate::swarm::postmortem::StaleVolume;
+use crate::swarm::{Node, Service};
 
 /// What ties a suspect to the failure, the weakest first. Time alone, a shared network or an exit code is no link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +21,8 @@ pub(super) enum Link {
     Defect,
     /// The spec names it, and the error names no other host.
     Used,
+    /// The error came with this earlier deploy, and the later ones did not end it.
+    Inherited,
     FailedFromFirstTask,
     /// Unrelated services fail on it alone, in the same way.
     OthersFailThere,
@@ -53,10 +55,15 @@ pub(super) enum Objection {
     OthersUnread,
     /// A task has lasted on that node since.
     HasEnded,
+    /// The errors stopped before the rollout ended.
+    EndedInRollout,
+    /// The deploy was rolled back, and the errors went on.
+    RolledBack,
     /// Another suspect has a link too, and nothing tells them apart.
     Rival,
 }
 
+#[derive(Clone)]
 pub(super) struct Suspect<'a> {
     pub cause: Cause<'a>,
     /// The strongest sign for it.
@@ -110,6 +117,7 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
     }
 }
 
+#[derive(Clone)]
 pub(super) enum Cause<'a> {
     Deploy(Deploy<'a>),
     /// It has failed since it was created.
@@ -117,6 +125,8 @@ pub(super) enum Cause<'a> {
     /// A revision that it no longer has.
     EarlierRevision,
     Service(UsedService<'a>),
+    /// A job that has broken running tasks, as a migration can.
+    Job(&'a Service),
     /// Failures have this node in common.
     Node(&'a Node),
     /// It lost tasks with a node that is down or drained.
@@ -131,6 +141,8 @@ pub(super) enum Cause<'a> {
     Volume(&'a StaleVolume),
     Port,
     Image,
+    /// The node's kernel cannot run the program in the image.
+    Platform,
     Placement,
     RestartsUsedUp(u64),
     /// Its restart condition keeps Docker from replacing a task that has ended.

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::rules::Beginning;
-use super::rules::limits::STILL_FAILING;
+use crate::diagnosis::health_check;
 use crate::history::rebuilt::ran_by_tag;
 use crate::history::{Deploy, Past};
 use crate::reference::same;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
 use crate::swarm::{FailureAction, HealthState, NodeId, Service, Task, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::limits::{CERTAIN_DEPLOY, RECENT, SLACK};
+use crate::timeline::limits::{CERTAIN_DEPLOY, RECENT, SLACK, STILL_FAILING};
 use crate::timeline::{Health, Run, Timeline};
 use crate::world::World;
 
@@ -122,8 +122,15 @@ impl<'a> Trouble<'a> {
         (found.task == witness.id || is_of_series || (read >= self.began.at && is_of_revision)).then_some(found)
     }
 
+    /// Returns the error that says why a task failed. The log of a task that never became healthy ends with its shutdown, so there
+    /// the first error counts.
     pub(crate) fn last_words(&self) -> Option<&'a LastWords> {
-        self.postmortem()?.last_words.as_ref().ok()?.as_ref()
+        let found = self.postmortem()?;
+        let never_became_healthy = self.timeline.runs.iter().any(|run| {
+            let is_not_up = run.never_came_up || run.task.state == TaskState::Starting;
+            run.task.id == found.task && is_not_up && health_check::is_suspect(self.service, run.task)
+        });
+        found.first_error.as_ref().filter(|_| never_became_healthy).or(found.last_words.as_ref().ok()?.as_ref())
     }
 
     pub(crate) fn topic(&self) -> Topic {

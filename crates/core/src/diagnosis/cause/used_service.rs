@@ -1,10 +1,14 @@
 //! What happened to a service that a failing one uses.
 
+use crate::diagnosis::Remedy;
+use crate::diagnosis::remedy::{advice, step};
 use crate::history::Deploy;
 use crate::swarm::Service;
 use crate::text::command::Command;
 use crate::time::Time;
+use crate::world::Undo;
 
+#[derive(Clone)]
 pub(super) struct UsedService<'a> {
     pub name: &'a str,
     /// `None` if it does not exist.
@@ -17,25 +21,32 @@ pub(super) struct UsedService<'a> {
     pub fails_others: bool,
     /// Set if the event is a change that ended its own failures.
     pub is_repair: bool,
-    pub remedy: Option<Command>,
+    pub undo: Option<Undo>,
 }
 
 impl<'a> UsedService<'a> {
     pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
-        Self {
-            name,
-            service: None,
-            event,
-            at,
-            through: Vec::new(),
-            fails_others: false,
-            is_repair: false,
-            remedy: None,
-        }
+        Self { name, service: None, event, at, through: Vec::new(), fails_others: false, is_repair: false, undo: None }
     }
 
     pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {
         Self { service: Some(service), ..Self::new(&service.name, event, at) }
+    }
+
+    pub(super) fn remedy(&self) -> Remedy {
+        let name = self.name;
+        match (&self.event, self.service) {
+            (Event::Returned, _) => advice("wait and see whether the new tasks stay up").into(),
+            (Event::Fails, _) if self.undo.is_none() => {
+                step(format!("find out why {name} is down"), Command::Why(name.to_owned())).into()
+            }
+            (_, Some(service)) => Remedy::for_root(service, self.undo),
+            (Event::Removed, None) => advice(format!("deploy {name} again")).into(),
+            (_, None) => {
+                advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
+                    .into()
+            }
+        }
     }
 
     pub(super) fn describe(&self) -> String {
@@ -48,12 +59,12 @@ impl<'a> UsedService<'a> {
             Event::ScaledToZero => format!("{name} was scaled to 0"),
             Event::Removed => format!("{name} was removed"),
             Event::Absent => format!("no service answers to {name} in its networks"),
-            Event::FailsFor(other) => format!("{name} fails for {} too", other.name),
             Event::LogsErrors => format!("{name} has logged errors since the same time"),
         }
     }
 }
 
+#[derive(Clone)]
 pub(super) enum Event<'a> {
     Changed(Box<Deploy<'a>>),
     Restarted,
@@ -64,8 +75,6 @@ pub(super) enum Event<'a> {
     Removed,
     /// No service answers to the name.
     Absent,
-    /// It runs, and the errors of this other client name it too.
-    FailsFor(&'a Service),
     /// It logs errors of its own, which a proxy passes on.
     LogsErrors,
 }
@@ -73,5 +82,9 @@ pub(super) enum Event<'a> {
 impl Event<'_> {
     pub(super) fn is_change(&self) -> bool {
         matches!(self, Self::Changed(_) | Self::Restarted)
+    }
+
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(self, Self::Fails | Self::ScaledToZero | Self::Removed)
     }
 }

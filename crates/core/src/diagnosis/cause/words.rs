@@ -1,13 +1,11 @@
 //! The words for a suspect, and the next step that follows from it.
 
-use super::complaint::Complaint;
-use super::rules::limits::SLOW_CRASH;
 use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
 use super::used_service::{Event, UsedService};
 use crate::diagnosis::cause::causes;
-use crate::diagnosis::next_step::{advice, free_space, mend_root, step};
-use crate::diagnosis::{DiagnosisSuspect, NextStep, SuspectKind};
+use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
+use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, same, short};
@@ -18,16 +16,17 @@ use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
+use crate::timeline::limits::FIRST_FAILURE;
 use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::Exposure;
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,
-    pub next: NextStep,
+    pub remedy: Remedy,
 }
 
 impl Worded {
-    fn new(kind: SuspectKind, subject: &str, text: impl AsRef<str>, next: NextStep) -> Self {
+    fn new(kind: SuspectKind, subject: &str, text: impl AsRef<str>, remedy: impl Into<Remedy>) -> Self {
         let suspect = DiagnosisSuspect {
             kind,
             subject: clean(subject),
@@ -35,7 +34,7 @@ impl Worded {
             text: clean(text.as_ref()),
             reason: String::new(),
         };
-        Self { suspect, next }
+        Self { suspect, remedy: remedy.into() }
     }
 
     fn certain(mut self, is_certain: bool) -> Self {
@@ -68,7 +67,10 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
         (Cause::Service(used), Objection::OthersUnread) => {
             format!("{} changed, but its other clients run; their logs were not read", used.name)
         }
-        (Cause::Service(_), _) | (_, Objection::WasRepair | Objection::OthersUnread) => return None,
+        (Cause::Service(_), _)
+        | (_, Objection::WasRepair | Objection::OthersUnread | Objection::EndedInRollout | Objection::RolledBack) => {
+            return None;
+        }
         (_, Objection::HasEnded) => "what its failed tasks lacked is there again".to_owned(),
         (_, Objection::UnprovenImage) => {
             "it got a new image shortly before its last edit, and that image is not known to have worked".to_owned()
@@ -94,18 +96,15 @@ impl Trouble<'_> {
         let (is, does, has) = if self.is_over() { ("was", "did", "had") } else { ("is", "does", "has") };
         match suspect.cause {
             Cause::Deploy(ref deploy) => self.own_deploy(deploy, suspect.link),
-            Cause::FirstDeploy => {
-                Worded::new(SuspectKind::Deploy, name, "its own spec or image", mend_root(name, None))
-                    .because("It has failed from its first task.")
-            }
+            Cause::FirstDeploy => Worded::new(SuspectKind::Deploy, name, "its own spec or image", self.read_log())
+                .because("It has failed from its first task."),
             Cause::EarlierRevision => {
                 let other = self.failures.first().filter(|task| !same(&task.image, self.service.image()));
                 let text = other.map_or_else(
                     || "its earlier revision".to_owned(),
                     |task| format!("its revision with {}", clean(&short(&task.image))),
                 );
-                Worded::new(SuspectKind::Deploy, name, text, mend_root(name, None))
-                    .because("That has since been replaced.")
+                Worded::new(SuspectKind::Deploy, name, text, self.read_log()).because("That has since been replaced.")
             }
             Cause::PausedBy(node) => {
                 let text = format!("Docker paused the rollout when a new task had to leave {}", node.hostname);
@@ -118,6 +117,13 @@ impl Trouble<'_> {
                 .certain(true)
             }
             Cause::Service(ref used) => self.used_service(used, suspect.link),
+            Cause::Job(job) => Worded::new(
+                SuspectKind::Service,
+                &job.name,
+                format!("the job {}", job.name),
+                Remedy::ReadLog(job.id.clone()),
+            ),
+            Cause::Platform => self.wrong_platform(facts, &on),
             Cause::Node(node) => self.shared_node(node),
             Cause::NodeAway(node) => {
                 let host = &node.hostname;
@@ -213,19 +219,38 @@ impl Trouble<'_> {
     pub(super) fn not_known(&self, suspects: &[Suspect<'_>]) -> Worded {
         let mut reasons: Vec<String> =
             suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
-        if reasons.is_empty() {
-            reasons.extend(Complaint::of_crashes(self).possible_cause());
-        }
         if reasons.is_empty() && self.began.is_forgotten && !self.failures.is_empty() {
             reasons.push("Docker no longer shows when the trouble began.".to_owned());
         }
         let name = &self.service.name;
         let next = if suspects.iter().any(|suspect| suspect.objection == Some(Objection::UnprovenImage)) {
-            step("choose a revision from before both", Command::Revisions(name.clone()))
+            step("choose a revision from before both", Command::Revisions(name.clone())).into()
         } else {
-            mend_root(name, None)
+            self.read_log()
         };
         Worded::new(SuspectKind::Unknown, "", "not known", next).because(reasons.join(" "))
+    }
+
+    fn read_log(&self) -> Remedy {
+        Remedy::ReadLog(self.service.id.clone())
+    }
+
+    /// The kernel gives the same error for a script without a `#!` line, so only the registry can prove the cause.
+    fn wrong_platform(&self, facts: &Facts, on: &str) -> Worded {
+        let task = self.failures.first();
+        let image = task.map_or(self.service.image(), |task| &task.image);
+        let needed = task.and_then(|task| self.world.node_of(task)).map(|node| node.platform.to_string());
+        let needed = needed.unwrap_or_else(|| "the node's platform".to_owned());
+        let built = facts.image(image).known().and_then(|found| found.platforms.as_deref()).unwrap_or_default();
+        let built: Vec<String> = built.iter().map(ToString::to_string).collect();
+        let build = advice(format!("build the image for {needed}"));
+        if built.is_empty() || built.iter().any(|platform| platform.starts_with(&needed)) {
+            let text = format!("the program in its image is not built for {needed}, the platform of {on}");
+            return Worded::new(SuspectKind::Image, image, text, build)
+                .because("A script without a `#!` line gives the same error.");
+        }
+        let text = format!("its image is built for {}, but the platform of {on} is {needed}", join_names(&built, 3));
+        Worded::new(SuspectKind::Image, image, text, build).certain(true)
     }
 
     fn before_the_trouble(&self, at: Time) -> String {
@@ -241,16 +266,13 @@ impl Trouble<'_> {
         let outer = self.service.memory_limit.map(|limit| format!(", within the service's {}", memory(limit)));
         let next = advice(format!("raise the program's own limit, such as its heap size{}", outer.unwrap_or_default()));
         Worded::new(SuspectKind::Memory, &self.service.name, "it ran out of memory", next)
-            .because("The program said so, and ended by itself.")
+            .because("The program said so itself, and the kernel did not kill it.")
     }
 
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
         let name = &self.service.name;
         let (limit, next) = match self.service.memory_limit {
-            Some(limit) => (
-                format!(" (limit {})", memory(limit)),
-                step("raise the limit", Command::Set(name.clone(), vec![Flag::LimitMemory])),
-            ),
+            Some(limit) => (format!(" (limit {})", memory(limit)), double_memory(self.service, limit)),
             None => (
                 " (no limit)".to_owned(),
                 advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
@@ -268,17 +290,18 @@ impl Trouble<'_> {
     fn own_deploy(&self, deploy: &Deploy<'_>, link: Option<Link>) -> Worded {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
-            ("the update", mend_root(name, None))
+            ("the update", self.read_log())
         } else if self.service.rollback().is_some() {
-            ("its rollback", step("choose another revision", Command::Revisions(name.clone())))
+            ("its rollback", step("choose another revision", Command::Revisions(name.clone())).into())
         } else {
-            ("its own deploy", step("roll it back", Command::Rollback(name.clone(), Vec::new())))
+            ("its own deploy", Remedy::RollBack(self.service.id.clone()))
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
             match link {
                 Some(Link::NamedEdit) => "The error points to what it changed.",
                 Some(Link::Defect) => "Every task of that revision runs into such an error.",
-                _ if self.crash_times().any(|time| time >= SLOW_CRASH) => {
+                Some(Link::ExplainsEngineError) => "The new image runs out of memory.",
+                _ if self.crash_times().any(|time| time >= FIRST_FAILURE) => {
                     "Since then, each task has ended after a while."
                 }
                 _ => "Tasks failed right after it.",
@@ -288,17 +311,11 @@ impl Trouble<'_> {
 
     fn used_service(&self, used: &UsedService<'_>, link: Option<Link>) -> Worded {
         let (name, own) = (used.name, &self.service.name);
-        let next = match (&used.event, used.remedy.clone()) {
-            (Event::Returned, _) => advice("wait and see whether the new tasks stay up"),
-            (Event::Removed, _) => advice(format!("deploy {name} again")),
-            (Event::Absent, _) => {
-                advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
-            }
-            (Event::Fails, None) => step("find its cause", Command::Why(name.to_owned())),
-            (_, None) if self.health.gave_up.is_some() || self.health.is_left_down => {
-                step(format!("start it again once {name} works"), Command::Redeploy(own.clone(), Vec::new()))
-            }
-            (_, remedy) => mend_root(name, remedy),
+        let stays_down = self.health.gave_up.is_some() || self.health.is_left_down;
+        let next = if stays_down && used.event.is_change() && used.undo.is_none() {
+            step(format!("start it again once {name} works"), Command::Redeploy(own.clone(), Vec::new())).into()
+        } else {
+            used.remedy()
         };
         let link = match link {
             _ if !used.through.is_empty() => format!("{own} uses it through {}.", used.through.join(" and ")),

@@ -1,36 +1,32 @@
 //! The facts around a service, whatever its cause is: where it fails, what its error names, and what happened lately.
 
 mod events;
+mod hosts;
 
 use std::collections::BTreeSet;
-use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
 
-use super::NEIGHBOURS;
-use super::cause::Trouble;
-use super::cause::erring::{Erring, describe_log, may_be_behind};
+use super::calls::{callees, tasks_by_error};
+use super::cause::{Trouble, may_be_behind};
 use super::concerns::{self, describe_move};
+use super::log_facts::{describe_evidence, describe_log};
 use super::model::labelled;
 use super::running_logs::{BUDGET, running_log};
-use crate::diagnosis::DiagnosisSuspect;
+use super::{Attribution, NEIGHBOURS, health_check};
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
-use crate::swarm::host_names::HostName;
-use crate::swarm::postmortem::{LastWords, Topic};
-use crate::swarm::{GroupKey, HealthState};
-use crate::swarm::{HealthCheck, Service, Task};
+use crate::swarm::postmortem::Topic;
+use crate::swarm::{CheckFault, GroupKey, HealthCheck, Service};
 use crate::text::clean;
 use crate::time::{Time, age, span};
 use crate::timeline::Workload;
 use crate::timeline::activity::LoggedError;
+use crate::timeline::limits::TELLING_COUNT;
+use crate::world::World;
 use crate::world::exposure::Exposure;
-use crate::world::{UnknownHost, World};
 
 pub use events::{Happening, absences};
-
-/// Fewer errors may be in one place by chance.
-const TELLING_COUNT: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -45,6 +41,9 @@ pub struct Circumstances {
     pub quiet: Vec<String>,
     /// What the hosts in its error are.
     pub hosts: Vec<String>,
+    /// How many of those, from the first on, are about services. The activity chart shows the same.
+    #[serde(skip)]
+    server_facts: usize,
     /// Where it fails, and where it works.
     pub places: Option<String>,
     /// What else bears on it.
@@ -56,15 +55,26 @@ pub struct Circumstances {
 }
 
 impl Circumstances {
-    pub fn of(world: &World, facts: &Facts, service: &Service) -> Self {
+    pub fn of(world: &World, facts: &Facts, service: &Service, blamed: &Attribution<'_>) -> Self {
         let trouble = Trouble::of(world, service);
-        let erring = Erring::of(world, service);
-        let recurring = erring.as_ref().map(|erring| erring.error);
-        let words = trouble.as_ref().and_then(Trouble::last_words).or(recurring.map(|error| &error.words));
-        let named = words.map(|words| world.named_in(service, words)).unwrap_or_default();
+        let recurring = world.recurring_error(&service.id);
+        let crash = trouble.as_ref().and_then(|trouble| Some((trouble.last_words()?, trouble.failures.clone())));
+        let logged = recurring.map(|error| {
+            let [failing, _] = tasks_by_error(world, service, error);
+            (&error.words, failing)
+        });
+        let (mut named, mut hosts, mut server_facts) = (Vec::new(), Vec::new(), 0);
+        if let Some((words, tasks)) = if blamed.error.is_some() { logged } else { crash.or(logged) } {
+            named = callees(world, service, words);
+            hosts = hosts::servers(world, service, words, &tasks);
+            server_facts = hosts.len();
+            hosts.extend(hosts::strangers(world, service, words, blamed.blamed_server()));
+        }
         let mut own = Vec::new();
         if let Some(trouble) = &trouble {
-            own.extend([constraints(trouble), health_check(trouble), moved_tag(facts, trouble)].into_iter().flatten());
+            own.extend(
+                [constraints(trouble), slow_check(facts, trouble), moved_tag(facts, trouble)].into_iter().flatten(),
+            );
         }
         let used: Vec<&Service> = named.iter().copied().chain(world.used_by(service)).take(NEIGHBOURS).collect();
         for one in std::iter::once(service).chain(used.iter().copied()) {
@@ -77,20 +87,17 @@ impl Circumstances {
             }
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
-        let called_node = recurring.and_then(|error| called_node(world, error));
         let places = trouble.as_ref().and_then(places).or_else(|| error_places(world, service, recurring?));
         Self {
-            recurring_error: erring.as_ref().map(Erring::describe),
-            error_evidence: erring.as_ref().and_then(Erring::evidence),
-            error_cause: erring.as_ref().and_then(Erring::cause),
+            recurring_error: recurring.map(LoggedError::describe),
+            error_evidence: describe_evidence(world, service),
+            error_cause: blamed.describe_error_cause(),
             quiet: describe_log(world, service),
-            hosts: called_node
-                .into_iter()
-                .chain(words.into_iter().flat_map(|words| hosts(world, service, words, &named)))
-                .collect(),
+            hosts,
+            server_facts,
             places: places.map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
-            events: events::around(world, service, &used, began),
+            events: events::around(world, service, &used, began, blamed),
             known_since: world.oldest_event,
         }
     }
@@ -99,43 +106,41 @@ impl Circumstances {
         *self == Self::default()
     }
 
-    /// Leaves out what comes from a log.
-    #[must_use]
-    pub(crate) fn without_log(self) -> Self {
-        Self { recurring_error: None, hosts: Vec::new(), ..self }
-    }
-
-    /// Leaves out what its running tasks log, or have stopped logging.
-    #[must_use]
-    pub fn beside_running_log(self) -> Self {
-        Self { recurring_error: None, error_evidence: None, error_cause: None, quiet: Vec::new(), ..self }
-    }
-
-    /// Leaves out what these suspects say themselves. Of an event that stands alone, the time remains.
-    #[must_use]
-    pub fn beside_suspects(mut self, suspects: &[DiagnosisSuspect]) -> Self {
-        self.hosts.retain(|fact| suspects.iter().all(|suspect| suspect.text != *fact));
-        if let ([only], Some(first)) = (&mut self.events[..], suspects.first())
-            && only.is_told_by(first)
-        {
-            only.text = format!("{} changed", first.subject);
-        }
-        self
-    }
-
-    /// Returns it as labelled lines. One without a label continues the line before.
+    /// Returns all of it as labelled lines. One without a label continues the line before.
     pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
-        let mut events: Vec<String> = self.events.iter().map(|event| event.describe(now)).collect();
-        // How far back something is known matters only where something is to be explained, and no event does that.
-        let is_asked = events.is_empty() && (self.recurring_error.is_some() || self.places.is_some());
-        events.extend(self.describe_reach(now).filter(|_| is_asked).map(|reach| format!("({reach})")));
-        let facts = [&self.hosts[..], self.places.as_slice(), &self.facts].concat();
         labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
             .chain(labelled("log", self.quiet.clone()))
-            .chain(labelled("facts", facts))
-            .chain(labelled("recently", events))
+            .chain(labelled("facts", self.all_facts()))
+            .chain(labelled("recently", self.describe_events(now, true)))
             .chain(labelled("cause", Vec::from_iter(self.error_cause.clone())))
             .collect()
+    }
+
+    /// Returns the lines that add something to the activity chart of the service's stack.
+    pub fn lines_beside_chart(&self) -> Vec<(&'static str, String)> {
+        let facts = [self.error_evidence.as_slice(), &self.all_facts()[self.server_facts..]].concat();
+        labelled("facts", facts).chain(labelled("cause", Vec::from_iter(self.error_cause.clone()))).collect()
+    }
+
+    pub fn all_facts(&self) -> Vec<String> {
+        [&self.hosts[..], self.places.as_slice(), &self.facts].concat()
+    }
+
+    /// Describes the events with their ages. A deploy that the cause describes only gets its time, or is left out.
+    pub fn describe_events(&self, now: Time, with_cause: bool) -> Vec<String> {
+        let shown = self.events.iter().filter(|event| with_cause || event.beside_cause.is_none());
+        let mut lines: Vec<String> = shown
+            .map(|event| {
+                format!("{} ago: {}", age(now.since(event.at)), event.beside_cause.as_ref().unwrap_or(&event.text))
+            })
+            .collect();
+        // How far back the events reach matters only where something needs an explanation, and no event offers one.
+        if self.events.is_empty() && with_cause && (self.recurring_error.is_some() || self.places.is_some()) {
+            lines.extend(
+                self.known_since.map(|at| format!("(changes more than {} ago are not known)", age(now.since(at)))),
+            );
+        }
+        lines
     }
 
     /// Returns the lines for a list of services: what the error names, and the newest events.
@@ -143,10 +148,6 @@ impl Circumstances {
         let newest = &self.events[self.events.len().saturating_sub(2)..];
         let events: Vec<String> = newest.iter().map(|event| event.describe(now)).collect();
         labelled("facts", self.hosts.clone()).chain(labelled("recently", events)).collect()
-    }
-
-    pub(crate) fn describe_reach(&self, now: Time) -> Option<String> {
-        Some(format!("changes more than {} ago are not known", age(now.since(self.known_since?))))
     }
 }
 
@@ -174,7 +175,7 @@ pub fn queries<'a>(
             wants.extend((!world.knows_service_events()).then_some(FactQuery::EngineEvents));
             let words = Trouble::of(world, service).and_then(|trouble| trouble.last_words());
             let words = words.or(world.recurring_error(&service.id).map(|error| &error.words));
-            for server in words.into_iter().flat_map(|words| world.named_in(service, words)).take(2) {
+            for server in words.into_iter().flat_map(|words| callees(world, service, words)).take(2) {
                 // Its other clients say whether it fails for them too.
                 let witnesses = [server]
                     .into_iter()
@@ -213,23 +214,11 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
 
 /// Says that only its tasks on some nodes log an error.
 fn error_places(world: &World, service: &Service, error: &LoggedError) -> Option<String> {
-    let log = world.running_log(&service.id).filter(|_| error.count >= TELLING_COUNT)?;
-    let read = world.running_tasks(&service.id).filter(|task| log.tasks.contains_key(&task.id));
-    let (with, mut without): (Vec<&Task>, Vec<&Task>) = read.partition(|task| log.tasks[&task.id].has(error));
+    let [with, mut without] = tasks_by_error(world, service, error);
     without.retain(|task| with.iter().all(|other| other.node != task.node));
     let [on, not_on] = [&with, &without].map(|tasks| world.host_names(tasks));
-    (!with.is_empty() && !without.is_empty()).then(|| format!("it logs this error on {on}, and not on {not_on}"))
-}
-
-/// Says that the calls which fail all go to the tasks on one node, although their server has others.
-fn called_node(world: &World, error: &LoggedError) -> Option<String> {
-    let mut called = error.words.calls.values();
-    let first = called.next().filter(|_| error.count >= TELLING_COUNT)?;
-    let (server, node) = first.as_ref().filter(|_| called.all(|other| other == first))?;
-    let others: Vec<&Task> = world.running_tasks(server).filter(|task| task.node.as_ref() != Some(node)).collect();
-    let (server, node) = (&world.services.get(server)?.name, &world.nodes.get(node)?.hostname);
-    let text = format!("the failing calls all end on {node}; {server} also runs on {}", world.host_names(&others));
-    (!others.is_empty()).then(|| clean(&text))
+    (error.count >= TELLING_COUNT && !with.is_empty() && !without.is_empty())
+        .then(|| format!("it logs this error on {on}, and not on {not_on}"))
 }
 
 fn constraints(trouble: &Trouble<'_>) -> Option<String> {
@@ -239,7 +228,8 @@ fn constraints(trouble: &Trouble<'_>) -> Option<String> {
     (is_unplaced && !rules.is_empty()).then(|| format!("it needs a node with {}", rules.join(", ")))
 }
 
-fn health_check(trouble: &Trouble<'_>) -> Option<String> {
+/// Describes a health check that has never passed. Only its output shows whether more time for the start would help.
+fn slow_check(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
     let newest = trouble.run_of(trouble.failures.first()?)?;
     let has_passed = trouble.timeline.runs.iter().any(|run| run.is_current && (run.is_running() || run.has_lasted));
     if !newest.task.was_unhealthy() || !newest.never_came_up || has_passed {
@@ -249,14 +239,16 @@ fn health_check(trouble: &Trouble<'_>) -> Option<String> {
         HealthCheck::Defined { fails_after } => fails_after + trouble.service.health_start.unwrap_or_default(),
         _ => newest.uptime.at_most,
     };
-    Some(if trouble.began.is_forgotten {
-        format!("its health check does not pass in the {} that it allows", span(allowed))
-    } else {
-        format!(
-            "its health check never passed in the {} that it allows; a slow start needs a longer `start_period`",
-            span(allowed)
-        )
-    })
+    let checked = health_check::suspect(trouble.world, trouble.service).and_then(|task| facts.checkup(&task.id));
+    let may_be_slow = !trouble.began.is_forgotten && trouble.topic() == Topic::NoError;
+    let advice = match checked.and_then(|checkup| checkup.fault) {
+        Some(CheckFault::TimedOut) => "; each run of the check takes longer than its `timeout`",
+        Some(CheckFault::CannotRun) => "; the command of the check cannot be run",
+        Some(CheckFault::Failed) if may_be_slow => "; a slow start needs a longer `start_period`",
+        _ => "",
+    };
+    let verb = if trouble.began.is_forgotten { "does not pass" } else { "never passed" };
+    Some(format!("its health check {verb} in the {} that it allows{advice}", span(allowed)))
 }
 
 fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
@@ -274,62 +266,4 @@ fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
 fn left_data(world: &World, service: &Service) -> Option<String> {
     let exposure = Exposure::of(world, service);
     Some(describe_move(exposure, &exposure.move_from_data()?))
-}
-
-fn hosts(world: &World, client: &Service, words: &LastWords, named: &[&Service]) -> Vec<String> {
-    let mut facts: Vec<String> =
-        words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
-    for server in named {
-        facts.extend(describe_server(world, client, server));
-        let crashed =
-            Trouble::of(world, server).filter(|trouble| !trouble.is_over()).and_then(|trouble| trouble.last_words());
-        let error = crashed.or(world.recurring_error(&server.id).map(|error| &error.words));
-        facts.extend(
-            error
-                .filter(|words| words.topic != Topic::NoError)
-                .map(|words| format!("{} logs: {}", server.name, words.text)),
-        );
-    }
-    for host in world.unknown_hosts(client, words) {
-        facts.push(match host {
-            UnknownHost::Outside(name) => format!("{name} is outside the swarm"),
-            UnknownHost::Missing(name) => format!("no service answers to {name} in its networks"),
-        });
-    }
-    facts.iter().take(3).map(|fact| clean(fact)).collect()
-}
-
-/// Says whose address an error has; `None` for the client's own, and for one outside the swarm.
-fn describe_address(world: &World, client: &Service, words: &LastWords, ip: Ipv4Addr) -> Option<String> {
-    let text = ip.to_string();
-    if let Some(server) = world.answering(client, HostName::of(&text)).next() {
-        return Some(format!("{ip} is the address of {}", server.name));
-    }
-    if let Some(node) = world.nodes.values().find(|node| node.address == text) {
-        return Some(format!("{ip} is the address of the node {}", node.hostname));
-    }
-    match words.owners.get(&ip)? {
-        Some(owner) if *owner == client.id => None,
-        Some(owner) => Some(format!("{ip} is a task of {}", world.services.get(owner)?.name)),
-        None => {
-            Some(format!("no service or running task in its network has the address {ip}; it may have kept an old one"))
-        }
-    }
-}
-
-fn describe_server(world: &World, client: &Service, server: &Service) -> Option<String> {
-    let up =
-        |service: &Service| -> Vec<&Task> { world.tasks(&service.id).iter().filter(|task| task.is_up()).collect() };
-    let health = world.health(&server.id)?;
-    let state = match health.state {
-        HealthState::Ok => format!("runs on {}", world.host_names(&up(server))),
-        _ => format!("is {}, with {}/{} tasks", health.label(), health.running, health.desired),
-    };
-    let runs = |other: &&Service| other.id != client.id && world.state(&other.id) == HealthState::Ok;
-    let other = world.clients_of(server).take(NEIGHBOURS).find(runs);
-    let other = other.map(|other| match world.recurring_error(&other.id) {
-        Some(_) => format!("; {} uses it too, and logs errors", other.name),
-        None => format!("; {} uses it too, and runs on {}", other.name, world.host_names(&up(other))),
-    });
-    Some(format!("the error names {}, which {state}{}", server.name, other.unwrap_or_default()))
 }

@@ -7,6 +7,7 @@ mod exchanges;
 mod fields;
 mod level;
 mod line;
+mod message;
 mod record;
 mod topic;
 mod visitors_mistakes;
@@ -76,13 +77,24 @@ impl<'a> LogTail<'a> {
                 has_cause: false,
             }));
         }
-        let excerpt = excerpt::choose(&lines)?;
+        Some(self.quote(&excerpt::choose(&lines)?))
+    }
+
+    /// Returns the first error with those that followed from it; `None` if no line has the level of an error or is an exception.
+    pub fn first_error(&self) -> Option<LastWords> {
+        let lines: Vec<Line> = self.lines.iter().flatten().cloned().collect();
+        let first = lines.iter().position(|line| line.severity >= Severity::Error)?;
+        let length = lines[first..].iter().take_while(|line| line.is_error() || !line.begins_record).count();
+        Some(self.quote(&excerpt::choose(&lines[first..first + length.min(excerpt::SURVIVED)])?))
+    }
+
+    fn quote(&self, excerpt: &excerpt::Excerpt<'_>) -> LastWords {
         let mut words = self.quoter.words(&excerpt.lines, excerpt.main);
         if let Some(context) = excerpt.context {
             words.excerpt.insert(0, self.quoter.quoted(context));
             words.main += 1;
         }
-        Some(words)
+        words
     }
 }
 
@@ -135,9 +147,11 @@ impl<'a> Quoter<'a> {
         let addresses = topic::addresses(error, topic, self.variables, self.command);
         LastWords {
             text: self.masked(&headline),
+            message: without_middle(message::of(&self.mask.apply(&headline)).to_owned(), LENGTH),
             excerpt: lines.iter().map(|line| self.quoted(line)).collect(),
             main,
             topic,
+            is_unreachable: topic == Topic::Timeout && topic::is_unreachable(error),
             hosts: words.into_iter().collect(),
             variables,
             owners: BTreeMap::new(),
@@ -235,6 +249,17 @@ mod tests {
             assert_eq!(last_words(log, &[]).excerpt.join("|"), expected);
         }
         assert_eq!(LogTail::read(vec!["", " "], &[], &[]).last_words(), None);
+    }
+
+    #[test]
+    fn the_first_error_is_found_behind_health_checks_and_a_shutdown() {
+        let checks = "127.0.0.1 - - \"GET /health HTTP/1.1\" 404 692\n".repeat(20);
+        let log = format!(
+            "INFO starting\nSEVERE no listener\n\tjava.lang.NoClassDefFoundError: a/B\n{checks}ERROR interrupted"
+        );
+        let first = |log: &str| LogTail::read(log.lines().collect(), &[], &[]).first_error().map(|words| words.text);
+        assert_eq!(first(&log).as_deref(), Some("java.lang.NoClassDefFoundError: a/B"));
+        assert_eq!(first("INFO starting\ncannot find a favicon"), None);
     }
 
     #[test]

@@ -66,6 +66,18 @@ static PATTERNS: LazyLock<Option<RegexSet>> = LazyLock::new(|| {
 static SOURCE_FILE: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"\.(?:go|py|[cm]?js|ts|rb|java|kt|php|rs|c|cc|cpp|cs|exs?)$").ok());
 
+/// A timeout while connecting, as opposed to one while waiting for a response.
+static UNREACHABLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(
+        r"(?i)no route|unreach|while connecting|\bdial |connect(?:ion|ing)? to |connect ?time|connect E|urlopen error",
+    )
+    .ok()
+});
+
+pub(super) fn is_unreachable(error: &str) -> bool {
+    UNREACHABLE.as_ref().is_some_and(|pattern| pattern.is_match(error))
+}
+
 pub(super) fn of(error: &str) -> Topic {
     let first = PATTERNS.as_ref().and_then(|patterns| patterns.matches(error).into_iter().next());
     first.map_or(Topic::OtherError, |at| TOPICS[at].0)
@@ -124,6 +136,20 @@ mod tests {
             ("Reached heap limit - JavaScript heap out of memory", Topic::Memory),
         ] {
             assert_eq!(of(error), topic, "{error}");
+        }
+    }
+
+    #[test]
+    fn a_slow_response_is_no_unreachable_host() {
+        for (error, expected) in [
+            ("connect() failed (113: No route to host) while connecting to upstream", true),
+            ("upstream timed out (110: Connection timed out) while connecting to upstream", true),
+            ("connection to server at \"db\", port 5432 failed: timeout expired", true),
+            ("dial tcp 10.0.1.5:5432: i/o timeout", true),
+            ("upstream timed out (110: Connection timed out) while reading response header from upstream", false),
+            ("HTTPConnectionPool(host='api', port=80): Read timed out", false),
+        ] {
+            assert_eq!(is_unreachable(error), expected, "{error}");
         }
     }
 

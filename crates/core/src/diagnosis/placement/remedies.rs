@@ -5,7 +5,7 @@ use std::mem::discriminant;
 use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
 use crate::diagnosis::cause::{is_suspect_node, way_back};
-use crate::diagnosis::next_step::{NextStep, advice, step};
+use crate::diagnosis::remedy::{NextStep, advice, step};
 use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::reference::short;

@@ -1,6 +1,7 @@
 //! One entry in the past of a service.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use crate::history::describe_edits;
 use crate::journal::{ExternalDeploy, Release, ServiceChange, SpecOutline};
@@ -95,6 +96,15 @@ impl<'a> Deploy<'a> {
     /// Returns the images before and after it, if they are known to differ.
     pub fn images(&self) -> Option<(&'a str, &'a str)> {
         self.replaced.filter(|replaced| *replaced != self.image).map(|replaced| (replaced, self.image))
+    }
+
+    /// Returns a copy with what other sources know about its changes.
+    pub(in crate::history) fn with_changes(&self, replaced: Option<&'a str>, edits: Vec<SpecDifference>) -> Self {
+        Self { replaced, edits, ..self.clone() }
+    }
+
+    pub(in crate::history) fn has_task_near(&self, distance: Duration) -> bool {
+        self.tasks().filter_map(|task| task.created).any(|created| created.apart(self.at) <= distance)
     }
 
     /// Returns whether it is known to have changed what tasks run.

@@ -47,7 +47,7 @@ impl<'a> DockerRollback<'a> {
             if let Some((failed, present)) =
                 found.task.and_then(|task| task.parts.as_ref()).zip(world.template(service))
             {
-                found.edits = failed.differences(present);
+                found.edits = present.differences(failed);
             }
         }
         found.image.take_if(|image| same(image, service.image()));

@@ -22,7 +22,7 @@ use signs::Signs;
 use super::Revision;
 use crate::journal::GroupHistory;
 use crate::reference::same;
-use crate::swarm::{ChangeId, GroupKey, PartKey, Service, Task};
+use crate::swarm::{ChangeId, GroupKey, PartKey, Service, SpecDifference, Task};
 use crate::world::World;
 
 pub(crate) struct Past<'a> {
@@ -117,6 +117,23 @@ impl<'a> Past<'a> {
     /// Returns whether the last deploy took something back, whoever made it.
     pub(crate) fn has_gone_back(&self) -> bool {
         self.service.rollback().is_some() || self.deploys[0].rollback.is_some()
+    }
+
+    /// Returns whether the service is back on the revision that a deploy replaced, whether by a rollback or by another deploy.
+    pub(crate) fn has_returned_from(&self, deploy: &Deploy<'_>) -> bool {
+        let present = &self.deploys[0];
+        let replaced = self.pairs().find(|(own, _)| std::ptr::eq(*own, deploy)).map(|(_, before)| before);
+        replaced.is_some_and(|before| same(before.image, present.image) && before.template == present.template)
+    }
+
+    /// Returns what a deploy changed besides the image. If its write left no trace, the copies on both sides of it still show that.
+    pub(crate) fn edits_of(&self, deploy: &Deploy<'_>) -> Vec<SpecDifference> {
+        let replaced =
+            self.pairs().find(|(own, _)| std::ptr::eq(*own, deploy)).and_then(|(_, before)| self.copy_of(before));
+        match replaced.zip(self.copy_of(deploy)) {
+            Some((before, after)) if deploy.edits.is_empty() => before.template.differences(&after.template),
+            _ => deploy.edits.clone(),
+        }
     }
 
     /// Returns the rollback that ended a deploy.

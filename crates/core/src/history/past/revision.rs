@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::history::{CandidateSource, part_words};
+use crate::history::{CandidateSource, part_with_values, part_words};
 use crate::journal::{ExternalDeploy, SpecOutline};
 use crate::reference::{apart, same};
 use crate::swarm::{
@@ -108,7 +108,7 @@ impl Revision {
         let (old, new) = apart(&self.editable_fields.image, &to.editable_fields.image);
         let image = (!same(&self.editable_fields.image, &to.editable_fields.image))
             .then(|| ("image".to_owned(), format!("{old} → {new}")));
-        let words: Vec<_> = image.into_iter().chain(self.differences(to).iter().map(part_words)).collect();
+        let words: Vec<_> = image.into_iter().chain(self.differences(to).iter().map(part_with_values)).collect();
         join_parts(words.iter().map(|(word, name)| (word.as_str(), name.as_str())))
     }
 

@@ -49,7 +49,7 @@ impl Together {
 
     fn of_pasts(past: &Past<'_>, other: &Past<'_>) -> Self {
         let (own, others) = (deployed_at(past), deployed_at(other));
-        if is_overwritten(past.service) && !is_overwritten(other.service) {
+        if past.service.is_untouched_by_last_write() && !other.service.is_untouched_by_last_write() {
             return Self::No;
         }
         // A second stack deploy would have overwritten the previous specs of the first.
@@ -58,7 +58,7 @@ impl Together {
         }
         match Self::of_writes(own, others, past.world.members(&past.group).filter_map(Service::last_update)) {
             // The write that overwrote it may have been that deploy.
-            Self::Possibly if is_overwritten(past.service) => Self::No,
+            Self::Possibly if past.service.is_untouched_by_last_write() => Self::No,
             together => together,
         }
     }
@@ -199,14 +199,6 @@ fn deployed_at(past: &Past<'_>) -> Time {
 fn is_by_stack_deploy(past: &Past<'_>) -> bool {
     let mut edited = past.service.previous_differs.iter().flat_map(|part| &part.names);
     edited.any(|name| name == STACK_IMAGE) && !is_taken_back(past)
-}
-
-/// Returns whether a later write left the service as it was.
-fn is_overwritten(service: &Service) -> bool {
-    service.previous.is_some()
-        && !service.has_new_revision()
-        && service.previous_differs.is_empty()
-        && !service.is_forced()
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use crate::reference::tag::constancy;
 use crate::swarm::secret_reference::SecretKind;
 use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
-use crate::timeline::activity::LogQuery;
+use crate::timeline::activity::{ChartQuery, LogQuery};
 
 /// A query that must be answered before a plan or a check is complete.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -62,6 +62,8 @@ pub enum FactQuery {
     },
     /// What the running tasks of a service have logged.
     Logs(Box<LogQuery>),
+    /// What the tasks of a stack have logged in the time of its activity chart.
+    ChartLogs(Box<ChartQuery>),
     /// The id and the digests of the image that a task runs on the connected node, by the task's id.
     Build(String),
     /// The image that the engine itself has under a name.
@@ -133,6 +135,7 @@ impl FactQuery {
             Self::Comparison(_) | Self::Checkup(_) => Expiry::AfterPause,
             Self::Postmortem { .. }
             | Self::Logs(_)
+            | Self::ChartLogs(_)
             | Self::Usage(_)
             | Self::Tasks(_)
             | Self::Record(_)

@@ -60,6 +60,8 @@ pub struct Facts {
     postmortems: BTreeMap<ServiceId, AskedLog>,
     first_turn: Option<Time>,
     usage_round: Option<u64>,
+    /// The stack whose chart was asked for last, and when.
+    pub(crate) chart_asked: Option<(GroupKey, Time)>,
 
     /// The time at which a registry that does not answer now had an image, by reference.
     had: BTreeMap<String, Time>,
@@ -228,6 +230,7 @@ impl Facts {
                 self.first_turn = self.first_turn.or(query.is_routine.then_some(now));
                 return self.mark_log_sent(&query.service, asked);
             }
+            FactQuery::ChartLogs(ref chart) => self.chart_asked = Some((chart.group.clone(), now)),
             FactQuery::Usage(ref usage) => return self.usage_round.replace(usage.round) != Some(usage.round),
             _ => match self.entries.get_mut(query) {
                 Some(Entry { state, .. }) => match *state {

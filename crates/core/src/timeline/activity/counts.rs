@@ -26,7 +26,7 @@ impl Period {
         Self { from: to.before(length), to }
     }
 
-    pub(super) fn overlap(self, other: Self) -> Duration {
+    pub(crate) fn overlap(self, other: Self) -> Duration {
         self.to.min(other.to).since(self.from.max(other.from))
     }
 }

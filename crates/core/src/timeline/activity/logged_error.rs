@@ -5,24 +5,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::counts::{Counts, Second, start_of_second, total};
-use super::stretch::{EXPECTED, ErrorPast};
+use super::stretch::ErrorPast;
 use super::{Activity, Answer, Event, Period, Requests, Route, SPAN, Stretch};
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::time::{Time, span};
-use crate::timeline::limits::SETTLED;
+use crate::timeline::limits::{
+    CLOCK_ERROR, END_OF_SERIES, EXPECTED, LONGEST_INTERVAL, OUTNUMBERED, RECURRING, SETTLED, SHORTEST_PAUSE,
+    SMALL_SHARE,
+};
 
-/// An error in fewer seconds is no pattern.
-pub(super) const RECURRING: usize = 3;
-/// An error that comes less often marks no service.
-const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
-/// The shortest pause after which an error has stopped.
-const SHORTEST_PAUSE: Duration = Duration::from_secs(5);
-/// A pause ends a series of errors if it is this long, and ten times their usual interval.
-const END_OF_SERIES: Duration = Duration::from_secs(60);
-/// An error in fewer than one of so many requests or records is a small share.
-const SMALL_SHARE: usize = 20;
-/// Error lines that are this many times as frequent as requests are not about those.
-const OUTNUMBERED: usize = 10;
 /// The most kinds of errors, kinds of warnings, and failing routes that are judged one by one. Each has so many.
 const JUDGED: usize = 12;
 
@@ -101,6 +92,15 @@ impl LoggedError {
         (2 * self.longest_gap).max(SHORTEST_PAUSE)
     }
 
+    /// Counts the time from its last occurrence until now as quiet, if that is long enough to be certain. Returns whether it was.
+    pub(crate) fn count_silence(&mut self, log: &Activity, now: Time) -> bool {
+        let silence = log.covered(Period { from: self.last, to: now });
+        if silence > CLOCK_ERROR {
+            self.quiet = silence;
+        }
+        silence > CLOCK_ERROR
+    }
+
     pub(crate) fn goes_on(&self) -> bool {
         self.recurs() && self.quiet <= self.telling_pause()
     }
@@ -118,12 +118,24 @@ impl LoggedError {
         }
     }
 
+    /// Returns whether this error is the line that explains the failed requests of another one.
+    pub(crate) fn explains(&self, other: &Self) -> bool {
+        other.explained.as_ref().is_some_and(|(line, _)| self.sign == ErrorSign::Line(*line))
+    }
+
     /// Returns whether a stretch is long or busy enough to have had this error several times.
     pub(crate) fn would_show(&self, stretch: Stretch) -> bool {
         if let Some((now, then)) = self.requests.zip(stretch.requests) {
             return then.all * now.failed >= EXPECTED * now.all;
         }
         stretch.duration >= SETTLED && self.expected_in(stretch.duration) >= EXPECTED
+    }
+
+    /// Quotes the error, with its rate and how long it has lasted.
+    pub fn describe(&self) -> String {
+        let or_longer = if self.is_beginning { "" } else { "at least " };
+        let lasted = span(self.last.since(self.oldest));
+        format!("{} ({}, for {or_longer}{lasted})", self.words.message, self.describe_rate())
     }
 
     pub(super) fn expected_in(&self, time: Duration) -> usize {

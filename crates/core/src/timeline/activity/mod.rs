@@ -9,6 +9,7 @@ mod logged_error;
 mod onset;
 mod past;
 mod reading;
+mod slices;
 mod stopped_work;
 mod stretch;
 
@@ -26,6 +27,8 @@ pub use onset::ComparedTasks;
 pub(crate) use onset::ErrorOnset;
 pub use past::Origin;
 pub use reading::{Baseline, BaselineQuery, EarlierRun, LogQuery, LogReading, QueriedTask, Unread};
+pub use slices::{ChartQuery, ChartReading, ChartedTask};
+pub(crate) use slices::{SLICE, SLICES, Tally, chart_start, slices};
 pub(crate) use stopped_work::StoppedWork;
 pub(crate) use stretch::{PreviousLog, Requests, Stretch};
 

@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use super::stretch::GROWTH;
 use super::{BaselineQuery, LoggedError, SPAN, Stretch};
 use crate::swarm::Task;
 use crate::time::Time;
-use crate::timeline::limits::{DEFAULT_WAIT, RECENT, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{GROWTH, RECENT, UNATTENDED, USUAL_START};
 
 /// The order is that in which the errors of one service matter.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ErrorOnset {
     /// It came from the first requests or jobs on, and the previous revision did not log it.
     WithDeploy,
-    PossiblyWithDeploy,
-    /// The revision worked at first.
-    Later,
+    /// The revision worked at first, or the logs do not show when the error began.
+    #[default]
     Unknown,
     /// The previous revision logged it too.
     Older,
@@ -32,16 +30,13 @@ impl ErrorOnset {
         let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
         let was_well =
             error.would_show(Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
-        // A leak of connections or memory often takes a minute.
-        let has_proven_itself = was_well && past.has_worked && past.start.duration > DEFAULT_WAIT;
-        if has_proven_itself || (error.requests.is_none() && past.start.duration > RECENT) {
-            return Self::Later;
-        }
-
-        if past.is_start_whole && !was_well && past.before.read().is_some_and(|before| error.would_show(before)) {
+        // Even a rare error would have appeared in a long start.
+        let is_late = error.requests.is_none() && past.start.duration > RECENT;
+        let is_from_start = past.is_start_whole && !was_well && !is_late;
+        if is_from_start && past.before.read().is_some_and(|before| error.would_show(before)) {
             Self::WithDeploy
         } else {
-            Self::PossiblyWithDeploy
+            Self::Unknown
         }
     }
 }

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use super::counts::{start_of_second, total};
-use super::logged_error::{ErrorSign, RECURRING};
-use super::stretch::{EXPECTED, ErrorPast, GROWTH};
+use super::logged_error::ErrorSign;
+use super::stretch::ErrorPast;
 use super::{Activity, Baseline, ErrorOnset, Event, LoggedError, Period, PreviousLog, Requests, SPAN, Stretch, Weight};
 use crate::time::Time;
-use crate::timeline::limits::{DEFAULT_WAIT, NEW_REVISION, RECENT, SETTLED, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{
+    EXPECTED, GROWTH, NEW_REVISION, RECENT, RECURRING, ROLLOUT, SETTLED, UNATTENDED, USUAL_START,
+};
 
 /// Where the errors of a revision come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,7 +81,7 @@ impl Activity {
     fn erring_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
         let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
-        let are_of_rollout = erring.iter().all(|task| task.begin() <= Some(deployed.after(DEFAULT_WAIT)));
+        let are_of_rollout = erring.iter().all(|task| task.begin() <= Some(deployed.after(ROLLOUT)));
         (erring.len() < tasks.len() && are_of_rollout).then(|| Self::sum(erring))
     }
 

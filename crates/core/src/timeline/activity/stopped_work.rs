@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::counts::{Counts, total};
-use super::logged_error::RECURRING;
-use super::stretch::EXPECTED;
 use super::{Activity, Answer, Baseline, Event, Period, Route, SPAN};
 use crate::time::Time;
-use crate::timeline::limits::{DEFAULT_WAIT, NEW_REVISION, SETTLED, UNATTENDED, USUAL_START};
+use crate::timeline::limits::{
+    DEFAULT_WAIT, EXPECTED, NEW_REVISION, RECURRING, SETTLED, SHORTEST_SILENCE, UNATTENDED, USUAL_START,
+};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StoppedWork {
@@ -124,7 +124,7 @@ impl Activity {
         let last = work.all().last().filter(|_| self.visits(Period::ALWAYS).all == 0)?.at;
         let lines = work.within(Period::ending(last, 2 * SPAN));
         let lasted = self.covered(Period { from: lines.first()?.at, to: last });
-        let shortest = (10 * self.gaps(lines).max()?).max(2 * USUAL_START);
+        let shortest = (10 * self.gaps(lines).max()?).max(SHORTEST_SILENCE);
         let silence = self.covered(Period { from: last, to: now });
         let interval = lasted / u32::try_from(total(lines) - 1).ok()?;
         (lines.len() >= EXPECTED && lasted >= DEFAULT_WAIT && (shortest..UNATTENDED).contains(&silence))

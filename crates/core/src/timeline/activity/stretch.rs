@@ -4,11 +4,6 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// A stretch without an error proves something if it would have had so many at today's rate.
-pub(super) const EXPECTED: usize = 5;
-/// An error is steady unless it has grown by this factor.
-pub(super) const GROWTH: usize = 10;
-
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Requests {
     pub failed: usize,

@@ -6,6 +6,7 @@ use crate::diagnosis::circumstances::Circumstances;
 use crate::diagnosis::concerns::Concern;
 use crate::diagnosis::{Diagnosis, NextStep};
 use crate::history::NodeCondition;
+use crate::report::chart::Chart;
 use crate::report::node_report::NodeReport;
 use crate::time::Time;
 
@@ -14,6 +15,9 @@ use crate::time::Time;
 pub struct WhyOutput {
     /// The services in trouble and their roots; a service that was named is listed in any case.
     pub services: Vec<PendingService>,
+    /// The activity chart, if a stack was named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chart: Option<Chart>,
     /// The node that was named instead of a service, with what became of its tasks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<WhyNode>,

@@ -90,8 +90,8 @@ impl VariablesDialog {
         let world = &model.clusters[cluster].world;
         let service = world.services.get(id)?;
         let editor = match advised_edit(model, cluster, service) {
-            Some(Flag::LimitMemory) => Some(Editor::of(Some(Row::Memory))),
-            Some(Flag::LimitCpu) => Some(Editor::of(Some(Row::Cpu))),
+            Some(Flag::LimitMemory(_)) => Some(Editor::of(Some(Row::Memory))),
+            Some(Flag::LimitCpu(_)) => Some(Editor::of(Some(Row::Cpu))),
             Some(Flag::ConstraintAdd(rule)) => {
                 Some(Editor { row: Some(Row::NewConstraint), line: SecretInput(LineInput::new(&rule)) })
             }

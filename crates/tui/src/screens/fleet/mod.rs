@@ -11,7 +11,7 @@ mod mouse;
 pub(crate) mod moved_cursor;
 pub(crate) mod node_pane;
 pub mod order;
-mod pane_view;
+pub(crate) mod pane_view;
 mod row_motion;
 mod row_view;
 pub mod rows;
@@ -271,7 +271,8 @@ impl Screen for FleetState {
                 marked_actions::is_possible(model, self, action).map(|()| Intent::Local(action))
             }
             Action::Open => self.resolve_open(model, selection),
-            Action::Why => commands::check_pending(model, selection).and_then(|()| self.resolve_open(model, selection)),
+            Action::Why if commands::is_pending(model, selection) => self.resolve_open(model, selection),
+            Action::Why => commands::open_activity(selection),
             Action::History => {
                 let change =
                     selection.group.as_ref().and_then(|group| commands::open_change(model, selection.cluster, group));
@@ -384,7 +385,7 @@ impl Screen for FleetState {
             ),
             _ => (
                 service_keys::urgent(model, self, selection),
-                &[A::Rollback, A::PickImage, A::Pins, A::Logs, A::Outdated, A::Filter, A::Open, A::NextPane],
+                &[A::Rollback, A::PickImage, A::Pins, A::Logs, A::Why, A::Outdated, A::Filter, A::Open, A::NextPane],
             ),
         };
         keys.extend(is_narrowed.then_some(A::ClearFilter));

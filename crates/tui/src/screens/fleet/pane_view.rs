@@ -6,8 +6,9 @@ use pinnace_core::history::history_entries;
 use pinnace_core::pins::{self, MANIFEST, PinScope};
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::short;
+use pinnace_core::report::chart::Chart;
 use pinnace_core::report::summary::LastChange;
-use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
@@ -22,10 +23,10 @@ use crate::model::clusters::ClusterId;
 use crate::model::{Model, ago_in_words};
 use crate::screens::service_pane;
 use crate::widgets::counts::counts;
-use crate::widgets::node_summary;
 use crate::widgets::pane::{LabelledText, Pane, TIME, Title};
 use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::timeline_table::add_entries;
+use crate::widgets::{chart, node_summary};
 use crate::wrap::left;
 
 pub(super) fn pane<'a>(model: &'a Model, fleet: &FleetState, lines: usize) -> Pane<'a> {
@@ -39,6 +40,12 @@ pub(super) fn pane<'a>(model: &'a Model, fleet: &FleetState, lines: usize) -> Pa
             None => cluster(model, model.active),
         },
     }
+}
+
+/// Returns the stack whose activity chart the pane shows.
+pub(crate) fn charted_stack(fleet: &FleetState) -> Option<&GroupKey> {
+    let row = fleet.row().filter(|row| fleet.pane == FocusedPane::Services && !matches!(row, FleetRow::Service(_)))?;
+    row.group().filter(|group| group.kind == GroupKind::Stack)
 }
 
 fn service<'a>(model: &'a Model, fleet: &FleetState, row: &ServiceRow, lines: usize) -> Pane<'a> {
@@ -72,10 +79,21 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
         let pins: Vec<String> = doc.pins.iter().map(pin).collect();
         pane.line(&[(StyleRole::Dim, left("pins", TIME)), (StyleRole::Text, pins.join(", "))]);
     }
+    if group.kind == GroupKind::Stack && !world.member_ids(group).is_empty() {
+        let chart = Chart::of(world, group, model.now);
+        pane.title.note = chart::headline(model, &chart);
+        let left = lines.saturating_sub(pane.lines.len());
+        chart::add_brief(&mut pane, model, &chart, left);
+        // The events have the recent changes already.
+        if !chart.events.is_empty() || pane.lines.len() >= lines {
+            return pane;
+        }
+    }
     add_changes(&mut pane, model, group, &Scope::Group, lines);
     // Where Docker's specs are all that is known, they are the history.
     if pane.lines.is_empty() {
-        let mut members: Vec<_> = world.members(group).map(|service| (LastChange::of(service), service)).collect();
+        let mut members: Vec<_> =
+            world.members(group).map(|service| (LastChange::of(world, service), service)).collect();
         members.sort_by_key(|(change, _)| Reverse(change.at));
         for (change, service) in members.into_iter().take(lines) {
             let age = change.at.map(|at| ago_in_words(model, at)).unwrap_or_default();

@@ -362,7 +362,7 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
             return view.order.value(&group.key.name, tasks, "", None);
         }
         let of = |GroupMember { service, .. }: &GroupMember<'a>| {
-            view.order.value("", 0, service.image(), LastChange::of(service).at)
+            view.order.value("", 0, service.image(), LastChange::time(view.world, service))
         };
         group.members(view).services.iter().map(of).min().unwrap_or((i64::MAX, String::new()))
     };

@@ -110,8 +110,9 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     let Some(change) = entry.change() else { return pane };
     let labels = &change.ticket.labels;
     let reason = Some(clean(&labels.why)).filter(|why| !why.is_empty());
-    let cause = labels.cause().map(|cause| ("cause", cause));
-    pane.facts(&labelled(reason.map(|why| ("reason", why)).into_iter().chain(cause)));
+    pane.facts(
+        &[labelled("reason", StyleRole::Text, reason), labelled("cause", StyleRole::Text, labels.cause())].concat(),
+    );
     pane
 }
 

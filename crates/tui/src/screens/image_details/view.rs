@@ -1,6 +1,6 @@
 //! The view of an image: its sections, with its files below.
 
-use pinnace_core::report::inspect::{LineTone, file};
+use pinnace_core::report::inspect::file;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 
@@ -8,6 +8,7 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::screens::image_details::{ImageDetailRow, ImageState};
+use crate::widgets::chart::role;
 use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::pane::Title;
@@ -49,16 +50,6 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
             (Some(ImageDetailRow::Blank) | None, _) => {}
         }
         draw(frame, list, at - top, &pen.line());
-    }
-}
-
-fn role(tone: LineTone) -> StyleRole {
-    match tone {
-        LineTone::Plain => StyleRole::Text,
-        LineTone::Quiet => StyleRole::Dim,
-        LineTone::Good => StyleRole::Ok,
-        LineTone::Warn => StyleRole::Warning,
-        LineTone::Bad => StyleRole::Error,
     }
 }
 

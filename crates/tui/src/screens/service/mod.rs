@@ -192,7 +192,8 @@ impl Screen for ServiceState {
             Action::Why if self.tab == ServiceTab::Placement => {
                 Err(Unavailable::Obstacle("it is shown already".to_owned()))
             }
-            Action::Why => commands::check_pending(model, selection).map(|()| Intent::Local(action)),
+            Action::Why if commands::is_pending(model, selection) => Ok(Intent::Local(action)),
+            Action::Why => commands::open_activity(selection),
             Action::Details => selection.service_id().map(|_| Intent::Local(action)),
             Action::NextTrouble | Action::PreviousTrouble => {
                 let tasks = model.clusters[self.cluster].world.tasks(&self.service);

@@ -78,7 +78,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     let drained = "no suitable node (1 node not available for new tasks)";
     let mut state = without_node(drained, six_nodes());
     let text = footer(&state);
-    assert!(text.starts_with("o change node wrk-3  W why pending  R roll back to"), "{text}");
+    assert!(text.starts_with("o change node wrk-3  W why  R roll back to"), "{text}");
     for keys in ["o enter", "esc W o enter"] {
         press(&mut state, keys);
         let Some(OpenScreen::Plan(plan)) = state.screens.last() else {
@@ -90,7 +90,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     let mut nodes = six_nodes();
     nodes.truncate(4);
     let full = footer(&without_node("no suitable node (insufficient resources on 4 nodes)", nodes.clone()));
-    assert!(full.starts_with("W why pending  R roll back to"), "{full}");
+    assert!(full.starts_with("W why  R roll back to"), "{full}");
     // An image for another platform is helped by another image.
     let foreign = footer(&without_node("no suitable node (unsupported platform on 4 nodes)", nodes));
     assert!(foreign.starts_with("R roll back to"), "{foreign}");

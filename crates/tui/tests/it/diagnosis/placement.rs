@@ -61,7 +61,7 @@ fn a_pending_service_opens_on_the_reason_and_its_keys_work() {
     let mut state = pending(80, 24);
     press(&mut state, "n");
     let shown = |state: &State| lines_of(state).join("\n");
-    assert!(shown(&state).lines().last().unwrap().contains("W why pending"), "{}", shown(&state));
+    assert!(shown(&state).lines().last().unwrap().contains("W why"), "{}", shown(&state));
     press(&mut state, "enter");
     let text = shown(&state);
     assert!(text.contains("[placement]") && text.contains("✖ drained") && text.contains("more nodes"), "{text}");

@@ -1,10 +1,8 @@
 //! The facts about a service's own spec and tasks: its nodes, its last failure, and its deploy.
 
 use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
-use crate::diagnosis::cause::rules::limits::FIRST_FAILURE;
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
-use crate::diagnosis::cause::suspect::Link;
 use crate::diagnosis::cause::trouble::{Trouble, was_failing};
 use crate::history::Past;
 use crate::history::ran_here;
@@ -12,7 +10,7 @@ use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, TaskState, UpdateState};
 use crate::time::Time;
 use crate::timeline::RunState;
-use crate::timeline::limits::{USUAL_START, time_to_outlive};
+use crate::timeline::limits::{FIRST_FAILURE, USUAL_START, time_to_outlive};
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -52,6 +50,7 @@ pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<
         error: &task.error,
         exit_code: task.exit_code,
         topic: trouble.topic(),
+        log_error: trouble.last_words().map_or("", |words| &words.text),
         uptime: trouble.run_of(task)?.uptime.at_most,
         lacked_image: task.lacked_its_image(),
         is_disk_full: task
@@ -67,8 +66,7 @@ pub(in crate::diagnosis::cause) fn failure<'a>(trouble: &Trouble<'a>) -> Option<
     })
 }
 
-/// `memory` is what links the failures to a lack of memory.
-pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Option<Link>) -> Option<DeployFacts<'a>> {
+pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, lacks_memory: bool) -> Option<DeployFacts<'a>> {
     let written = trouble.deploy.as_ref().map(|deploy| deploy.at).or(trouble.service.created)?;
     Some(DeployFacts {
         deploy: trouble.deploy.clone(),
@@ -79,7 +77,7 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, memory: Opt
         crash_times: trouble.crash_times().collect(),
         topic: trouble.topic(),
         points_to: pointer(trouble),
-        memory,
+        lacks_memory,
         failed_before: trouble
             .deploy
             .as_ref()

@@ -1,17 +1,14 @@
 //! The facts about a service that a failing one uses, and about its other clients.
 
+use crate::diagnosis::NEIGHBOURS;
 use crate::diagnosis::cause::complaint::Complaint;
-use crate::diagnosis::cause::rules::limits::{LATE_START, RESTART, STILL_FAILING, WRITES_OF_CRASH};
 use crate::diagnosis::cause::rules::peer::{Client, PeerFacts};
 use crate::diagnosis::cause::trouble::Trouble;
 use crate::diagnosis::cause::used_service::UsedService;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
-use crate::timeline::limits::SLACK;
+use crate::timeline::limits::{LATE_START, RESTART, SLACK, STILL_FAILING, WRITES_OF_CRASH};
 use crate::world::World;
-
-/// The most other clients of a server that are looked at.
-const CLIENTS: usize = 32;
 
 pub(in crate::diagnosis::cause) fn peer<'a>(
     complaint: &Complaint<'_, 'a>,
@@ -25,10 +22,10 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
         began,
         last_failure,
         topic: complaint.topic(),
-        runs: crashes.is_none(),
         own_deploy,
         worked_at: crashes.and_then(|trouble| worked_at(trouble, used)),
-        is_named,
+        // A program that keeps running says what it lacks, so its errors about any host count for the servers in its spec.
+        is_named: is_named || (crashes.is_none() && complaint.topic().is_about_peer()),
         is_behind_running: between.any(|other| other.is_none_or(|other| !other.is_down())),
         has_returned: crashes.is_some_and(|trouble| has_returned(trouble, used)),
         has_later_survivor: survivors.iter().any(|task| task.created > used.at),
@@ -63,7 +60,7 @@ pub(in crate::diagnosis::cause) fn other_clients<'a>(
         return Vec::new();
     }
     let clients = used.service.into_iter().flat_map(|server| complaint.world.clients_of(server));
-    let others = clients.filter(|client| client.id != complaint.service.id).take(CLIENTS);
+    let others = clients.filter(|client| client.id != complaint.service.id).take(NEIGHBOURS);
     others.filter(|client| !used.through.contains(&&*client.name)).collect()
 }
 

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use super::Beginning;
-use super::limits::{EDIT_FOLLOWS, FIRST_FAILURE, SLOW_CRASH};
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::history::Deploy;
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
-use crate::timeline::limits::{LONGEST_PULL, NEW_REVISION, SETTLED};
+use crate::timeline::limits::{EDIT_FOLLOWS, FIRST_FAILURE, LONGEST_PULL, NEW_REVISION, SETTLED};
 
 /// How the tasks of a deploy began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -62,8 +61,7 @@ pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     pub crash_times: Vec<Duration>,
     pub topic: Topic,
     pub points_to: Pointer,
-    /// What links the failures to a lack of memory.
-    pub memory: Option<Link>,
+    pub lacks_memory: bool,
     pub failed_before: bool,
     /// When it got its image, if that is not known to have worked since.
     pub unproven_image: Option<Time>,
@@ -103,27 +101,18 @@ impl<'a> DeployFacts<'a> {
         matches!(self.fate, Fate::TakenBack | Fate::PausedByFailure) || self.failed_from_first_task()
     }
 
-    fn link(&self, deploy: &Deploy<'_>) -> Option<Link> {
-        // A leak takes its time in each task, while too much data ends them at once.
-        let leaks = self.memory.is_some()
-            && deploy.images().is_some()
-            && self.crash_times.iter().any(|time| *time >= SLOW_CRASH);
-        if self.failed_from_start() {
-            return Some(match self.points_to {
-                _ if leaks => Link::ExplainsEngineError,
-                Pointer::Edit => Link::NamedEdit,
-                _ => Link::FailedFromFirstTask,
-            });
-        }
+    /// Returns whether a new image has run out of memory. A leak takes its time, and may end one task long before the others.
+    fn outgrows_memory(&self, deploy: &Deploy<'_>) -> bool {
+        self.lacks_memory && deploy.images().is_some() && self.began.at.since(deploy.at) <= NEW_REVISION
+    }
 
-        if self.began.at.since(deploy.at) > NEW_REVISION {
-            return None;
-        }
-        let is_lack_told = self.memory == Some(Link::Proven) || self.topic == Topic::Memory;
+    fn link(&self, deploy: &Deploy<'_>) -> Option<Link> {
+        let is_new = self.began.at.since(deploy.at) <= NEW_REVISION;
         match self.points_to {
-            _ if leaks && is_lack_told && self.began.is_forgotten => Some(Link::ExplainsEngineError),
-            Pointer::Edit => Some(Link::NamedEdit),
-            _ => (self.topic == Topic::Defect).then_some(Link::Defect),
+            _ if self.outgrows_memory(deploy) => Some(Link::ExplainsEngineError),
+            Pointer::Edit if is_new || self.failed_from_start() => Some(Link::NamedEdit),
+            _ if self.failed_from_start() => Some(Link::FailedFromFirstTask),
+            _ => (is_new && self.topic == Topic::Defect).then_some(Link::Defect),
         }
     }
 
@@ -131,7 +120,7 @@ impl<'a> DeployFacts<'a> {
         if self.failed_before || !self.began.may_follow(deploy.at) {
             return Some(Objection::TroubleIsOlder);
         }
-        if self.start == Start::NoFailure && self.quiet_time < FIRST_FAILURE {
+        if self.outgrows_memory(deploy) || (self.start == Start::NoFailure && self.quiet_time < FIRST_FAILURE) {
             return None;
         }
         if !self.failed_from_start() {
@@ -194,10 +183,16 @@ mod tests {
                 Some(Objection::PassedMonitor),
             ),
             (DeployFacts { points_to: Pointer::Edit, has_survivors: true, ..later(true) }, Some(Link::NamedEdit), None),
+            (DeployFacts { lacks_memory: true, ..later(true) }, Some(Link::ExplainsEngineError), None),
             (
-                DeployFacts { memory: Some(Link::Proven), crash_times: vec![SLOW_CRASH], ..later(true) },
+                DeployFacts { lacks_memory: true, has_survivors: true, ..later(false) },
                 Some(Link::ExplainsEngineError),
                 None,
+            ),
+            (
+                DeployFacts { lacks_memory: true, deploy: Some(Deploy::default()), ..later(false) },
+                None,
+                Some(Objection::RanWell(LATER)),
             ),
             (DeployFacts { failed_before: true, ..at_once() }, first, Some(Objection::TroubleIsOlder)),
             (DeployFacts { has_survivors: true, ..at_once() }, first, Some(Objection::WorksForOthers)),

@@ -2,7 +2,7 @@
 //! the world nor a task.
 
 pub(super) mod deploy;
-pub(super) mod limits;
+pub(super) mod logged_error;
 pub(super) mod node;
 pub(super) mod peer;
 pub(super) mod placement;

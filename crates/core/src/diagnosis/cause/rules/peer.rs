@@ -1,12 +1,11 @@
 //! The rule about a service that a failing one uses, whether that crashes or logs errors.
 
 use super::Beginning;
-use super::limits::{CLIENT_FOLLOWS, RESTART};
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::diagnosis::cause::used_service::{Event, UsedService};
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
-use crate::timeline::limits::{CERTAIN_DEPLOY, NEW_REVISION, SLACK};
+use crate::timeline::limits::{CERTAIN_DEPLOY, CLIENT_FOLLOWS, NEW_REVISION, RESTART, SLACK};
 
 /// How another client of a server fares.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,8 +28,6 @@ pub(in crate::diagnosis::cause) struct PeerFacts {
     pub began: Beginning,
     pub last_failure: Option<Time>,
     pub topic: Topic,
-    /// Set if the client's tasks keep running. Their log then says what they lack, which a crash often does not.
-    pub runs: bool,
     /// When the client got its present revision.
     pub own_deploy: Option<Time>,
     /// A time at which the client is known to have worked, although Docker has forgotten when it began to fail.
@@ -50,19 +47,18 @@ impl PeerFacts {
     pub fn suspect<'a>(&self, mut used: UsedService<'a>) -> Suspect<'a> {
         let link = if self.is_named { Link::Named } else { Link::Used };
         if self.has_returned {
-            return Suspect::new(Cause::Service(UsedService { event: Event::Returned, remedy: None, ..used }), link);
+            return Suspect::new(Cause::Service(UsedService { event: Event::Returned, undo: None, ..used }), link);
         }
         if matches!(used.event, Event::Absent) {
             return Suspect::new(Cause::Service(used), Link::NoSuchName);
         }
         // A service that is down explains an error about it, however long ago its own cause began.
-        let is_meant = self.is_named || (self.runs && self.topic.is_about_peer());
-        if !used.event.is_change() && is_meant && !self.is_behind_running {
+        if !used.event.is_change() && self.is_named && !self.is_behind_running {
             return Suspect::new(Cause::Service(used), link);
         }
 
         let has_sign = self.is_named || self.topic.is_about_peer() || self.has(Client::Broke);
-        let is_linked = self.may_have_begun_with(&used) && (has_sign || self.is_linked_by_time(&used));
+        let is_linked = self.may_have_begun_with(&used) && (has_sign || self.is_outage_after_own_deploy(&used));
         let mut objection = None;
         if is_linked && has_sign && used.event.is_change() {
             used.fails_others = self.has(Client::Broke) || self.has(Client::Complains);
@@ -80,23 +76,19 @@ impl PeerFacts {
         let Some(at) = used.at else { return true };
         // A timeout is as likely about the way to a server that runs.
         let is_route = used.event.is_change() && self.topic == Topic::Timeout;
-        let is_open = self.began.is_forgotten && !self.runs && !is_route;
+        let is_open = self.began.is_forgotten && !is_route;
         let reach = if is_open { NEW_REVISION } else { CLIENT_FOLLOWS };
         self.began.at.since(at) <= reach && self.worked_at <= Some(at.after(CLIENT_FOLLOWS))
     }
 
-    /// Returns whether an event is a suspect although no error is about a server. New answers can break a client in any way.
-    fn is_linked_by_time(&self, used: &UsedService<'_>) -> bool {
-        if self.runs {
-            return used.through.is_empty() && !matches!(used.event, Event::Restarted) && self.came_last(used);
-        }
+    /// A server that went down is a suspect even if no error is about it, unless the client was deployed well after that.
+    fn is_outage_after_own_deploy(&self, used: &UsedService<'_>) -> bool {
         !used.event.is_change() && used.at.is_none_or(|at| self.own_deploy <= Some(at.after(CLIENT_FOLLOWS)))
     }
 
     /// Returns whether an event is known to have come after the client's own deploy, and before its trouble.
     fn came_last(&self, used: &UsedService<'_>) -> bool {
-        // An outage is dated by its first crash, which its clients may notice sooner.
-        let is_before = !used.event.is_change() || used.at <= Some(self.began.at.after(SLACK));
+        let is_before = used.at <= Some(self.began.at.after(SLACK));
         !self.began.is_forgotten && is_before && used.at > self.own_deploy.map(|at| at.after(CERTAIN_DEPLOY))
     }
 
@@ -157,7 +149,6 @@ mod tests {
         let used = Some(Link::Used);
         let works = Some(Objection::WorksForOthers);
         let later = Some(Time(3_600_000));
-        let erring = PeerFacts { runs: true, topic: Topic::OtherError, ..beside(&[Client::Works]) };
         for (row, (event, facts, link, objection)) in [
             (Event::Fails, after(5, false), used, None),
             (Event::Fails, after(600, false), None, None),
@@ -180,12 +171,6 @@ mod tests {
             (Event::Restarted, PeerFacts { worked_at: Some(Time(600_000)), ..after(7200, true) }, None, None),
             (Event::Fails, PeerFacts { topic: Topic::NoError, ..after(7200, true) }, used, None),
             (Event::Fails, PeerFacts { topic: Topic::NoError, own_deploy: later, ..after(7200, true) }, None, None),
-            // A client that runs.
-            (Event::Fails, PeerFacts { runs: true, ..after(600, false) }, used, None),
-            (Event::Restarted, PeerFacts { runs: true, ..after(600, true) }, None, None),
-            (Event::Changed(Box::default()), erring.clone(), used, None),
-            (Event::Changed(Box::default()), PeerFacts { own_deploy: Some(Time(0)), ..erring.clone() }, None, None),
-            (Event::Restarted, erring.clone(), None, None),
         ]
         .into_iter()
         .enumerate()

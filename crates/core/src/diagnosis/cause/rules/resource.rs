@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
 use crate::swarm::postmortem::{StaleVolume, Topic};
-use crate::swarm::reason::{Reason, missing_bind_source, reports_exit, reports_full_disk, reports_out_of_memory};
+use crate::swarm::reason::{
+    Reason, missing_bind_source, reports_exit, reports_full_disk, reports_out_of_memory, reports_wrong_platform,
+};
 use crate::timeline::limits::SETTLED;
 
 /// The exit code after SIGKILL, with which the kernel enforces a memory limit.
@@ -18,6 +20,7 @@ pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     pub exit_code: Option<i64>,
     /// What its log's error is about.
     pub topic: Topic,
+    pub log_error: &'a str,
     pub uptime: Duration,
     pub lacked_image: bool,
     /// Set if the disk of its node was measured, and is full.
@@ -46,15 +49,21 @@ impl<'a> FailureFacts<'a> {
             Reason::PortTaken => (Cause::Port, Link::Proven),
             _ if self.was_out_of_memory == Some(true) => (Cause::Memory, Link::Proven),
             _ if self.topic == Topic::Disk => (Cause::Disk, Link::Named),
-            _ if self.topic == Topic::Memory && self.exit_code.is_some_and(|code| code != KILLED) => {
-                (Cause::ProgramMemory, Link::Named)
+            _ if [self.error, self.log_error].into_iter().any(reports_wrong_platform) => {
+                (Cause::Platform, Link::Proven)
             }
+            _ if self.topic == Topic::Memory && !self.may_be_kernel_kill() => (Cause::ProgramMemory, Link::Named),
             _ if self.topic == Topic::Memory || reports_out_of_memory(self.error) => (Cause::Memory, Link::Named),
             Reason::Unhealthy => return None,
             _ if self.may_have_hit_its_limit() => (Cause::Memory, Link::Named),
             _ => return None,
         };
         Some(Suspect { objection: self.has_ended.then_some(Objection::HasEnded), ..Suspect::new(cause, link) })
+    }
+
+    /// Docker sends the same signal as the kernel to an unhealthy task that does not stop.
+    fn may_be_kernel_kill(&self) -> bool {
+        self.exit_code.is_none_or(|code| code == KILLED) && Reason::of(self.error) != Reason::Unhealthy
     }
 
     fn may_have_hit_its_limit(&self) -> bool {
@@ -80,6 +89,23 @@ mod tests {
                 ..FailureFacts::default()
             };
             assert_eq!(matches!(facts.suspect().unwrap().cause, Cause::ProgramMemory), is_own, "{exit_code}");
+        }
+    }
+
+    #[test]
+    fn a_kill_after_a_failed_health_check_is_not_the_kernels() {
+        let error = "task: non-zero exit (137): dockerexec: unhealthy container";
+        let killed = FailureFacts { error, exit_code: Some(KILLED), has_memory_limit: true, ..FailureFacts::default() };
+        assert!(killed.suspect().is_none());
+        let full_heap = FailureFacts { topic: Topic::Memory, ..killed };
+        assert!(matches!(full_heap.suspect().unwrap().cause, Cause::ProgramMemory));
+    }
+
+    #[test]
+    fn a_format_error_names_the_platform_wherever_it_is_reported() {
+        let (text, plain) = ("exec /server: exec format error", FailureFacts::default());
+        for facts in [FailureFacts { error: text, ..plain }, FailureFacts { log_error: text, ..plain }] {
+            assert!(matches!(facts.suspect().unwrap().cause, Cause::Platform));
         }
     }
 

@@ -53,7 +53,7 @@ fn marking(new: &Activity, baseline: &Baseline) -> Option<LoggedError> {
 type Story = (&'static str, Vec<Lines<'static>>, Vec<Lines<'static>>, i64, Option<ErrorOnset>);
 
 fn stories() -> Vec<Story> {
-    use ErrorOnset::{Later, Older, PossiblyWithDeploy, WithDeploy};
+    use ErrorOnset::{Older, Unknown, WithDeploy};
     let always = |line, interval| vec![(line, interval, -9999..9999)];
     let from = |second, first, then| vec![(first, 1000, -9999..second), (then, 1000, second..9999)];
     vec![
@@ -62,9 +62,9 @@ fn stories() -> Vec<Story> {
         ("rare orders", always(ORDER, 30_000), always(FAILED_ORDER, 30_000), 100, Some(WithDeploy)),
         ("two orders", always(ORDER, 5000), always(FAILED_ORDER, 5000), 9, None),
         ("first orders", always(ORDER, 1000), from(150, HEALTH, FAILED_ORDER), 170, Some(WithDeploy)),
-        ("later orders", always(ORDER, 1000), from(150, ORDER, FAILED_ORDER), 170, Some(Later)),
-        ("soon after", always(ORDER, 1000), from(20, ORDER, FAILED_ORDER), 60, Some(PossiblyWithDeploy)),
-        ("no old order", always(HEALTH, 1000), always(FAILED_ORDER, 1000), 60, Some(PossiblyWithDeploy)),
+        ("later orders", always(ORDER, 1000), from(150, ORDER, FAILED_ORDER), 170, Some(Unknown)),
+        ("soon after", always(ORDER, 1000), from(20, ORDER, FAILED_ORDER), 60, Some(Unknown)),
+        ("no old order", always(HEALTH, 1000), always(FAILED_ORDER, 1000), 60, Some(Unknown)),
         ("old failures", always(FAILED_ORDER, 1000), always(FAILED_ORDER, 1000), 60, Some(Older)),
         (
             "beside an old failure",
@@ -76,8 +76,8 @@ fn stories() -> Vec<Story> {
         ("a migration", from(-15, ORDER, FAILED_ORDER), always(FAILED_ORDER, 1000), 30, Some(WithDeploy)),
         ("every job", always(JOB, 1000), always(ERROR, 1000), 60, Some(WithDeploy)),
         ("a slow start", always(JOB, 1000), vec![(ERROR, 1000, 20..9999)], 60, Some(WithDeploy)),
-        ("after some jobs", always(JOB, 1000), from(20, JOB, ERROR), 60, Some(PossiblyWithDeploy)),
-        ("after many jobs", always(JOB, 1000), from(150, JOB, ERROR), 170, Some(Later)),
+        ("after some jobs", always(JOB, 1000), from(20, JOB, ERROR), 60, Some(Unknown)),
+        ("after many jobs", always(JOB, 1000), from(150, JOB, ERROR), 170, Some(Unknown)),
         ("old errors", always(ERROR, 1000), always(ERROR, 1000), 60, Some(Older)),
         ("once at the start", always(JOB, 1000), from(2, ERROR, JOB), 20, None),
     ]
@@ -128,7 +128,7 @@ proptest! {
 #[test]
 fn replicas_that_work_excuse_none_that_fails_from_its_start() {
     let before = baseline(Some(task(-180..0, &[(ORDER, 300, -180..0)])), 0);
-    for (started, expected) in [(10, ErrorOnset::WithDeploy), (150, ErrorOnset::Later)] {
+    for (started, expected) in [(10, ErrorOnset::WithDeploy), (150, ErrorOnset::Unknown)] {
         let (good, bad) = (task(0..170, &[(ORDER, 500, 0..170)]), task(started..170, &[(FAILED_ORDER, 1000, 0..170)]));
         let errors = Activity::sum([&good, &bad]).compared_errors(&[&good, &bad], &before, at(170));
         assert_eq!(ErrorOnset::of(&errors[0]), expected, "{started}");

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, NamedPart, Revision, RollbackTarget, before_last_edit, changed_amounts, is_failing, offered,
-    part_words, revisions,
+    CandidateSource, NamedPart, Revision, RollbackTarget, before_last_edit, is_failing, offered, part_with_values,
+    revisions,
 };
 use crate::image::registry::FactQuery;
 use crate::plan::{PlannedPart, Restore, RestoreEnd, StepParts};
@@ -52,8 +52,7 @@ pub(crate) fn choose_parts(
     let takes_image = list.iter().all(|image| image.is_taken);
     let mut lost = Vec::new();
     for difference in &differences {
-        let (word, name) = part_words(difference);
-        let detail = name + &changed_amounts(difference);
+        let (word, detail) = part_with_values(difference);
         let mut part = PlannedPart {
             key: difference.key.clone(),
             word,
@@ -160,7 +159,7 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
             }
             (name == Some(None)).then(|| format!("the network {id} was removed"))
         }
-        PartReference::Source(_) | PartReference::Amount { .. } => None,
+        PartReference::Source(_) | PartReference::Setting { .. } => None,
     }
 }
 

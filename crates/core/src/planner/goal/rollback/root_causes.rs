@@ -1,8 +1,7 @@
 //! What the diagnosis means for a rollback: a stack's takes the root instead of its victims.
 
-use crate::diagnosis::ServiceReport;
-use crate::diagnosis::cause::erring::Erring;
 use crate::diagnosis::cause::{self, blame, breaks_others, causes, doubt_about_deploy, is_innocent};
+use crate::diagnosis::{Attribution, ServiceReport};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::plan::Scope;
@@ -26,20 +25,23 @@ pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
 /// Names the better suspect of a service that is in trouble through no fault of its revision.
 pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     if !is_innocent(input.world, service) {
-        return cause_of_errors(input, service);
+        return cause_of_errors(input, service, Severity::Info);
     }
     let diagnosis = ServiceReport::of(input.world, input.facts, service).into_diagnosis();
     let message = format!("its own rollback will likely not help; {}", diagnosis.suspects.first()?.headline());
     Some(about(service, severity, Code::OtherCause, message).hint(diagnosis.next?.to_string()))
 }
 
-/// Says what is blamed for the errors of a running service, if its deploy is not. To roll that back does no harm.
-fn cause_of_errors(input: &Inputs<'_>, service: &Service) -> Option<Finding> {
+/// Says what is blamed for the errors of a running service, if its deploy is known not to be the cause.
+fn cause_of_errors(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     let is_running = !input.world.state(&service.id).is_trouble() && !breaks_others(input.world, service);
-    let erring = Erring::of(input.world, service).filter(|erring| is_running && erring.clears_deploy())?;
-    let message = erring.with_origin("its rollback may not help: it logs errors");
+    let blamed = Attribution::of_errors(input.world, service).filter(|_| is_running)?;
+    if !blamed.is_elsewhere() && !blamed.clears_deploy() {
+        return None;
+    }
+    let message = blamed.with_origin("its rollback may not help: it logs errors");
     let next = ServiceReport::of(input.world, input.facts, service).next?;
-    Some(about(service, Severity::Info, Code::OtherCause, message).hint(next.to_string()))
+    Some(about(service, severity, Code::OtherCause, message).hint(next.to_string()))
 }
 
 /// Says that a service which goes back is likely not to blame, or why it goes back although it looks healthy.
@@ -50,15 +52,19 @@ pub(crate) fn check_cause(
     service: &Service,
     goes_further: bool,
 ) {
-    if let Some(finding) = other_cause(input, service, Severity::Warning) {
+    // Whoever names the service itself has made that choice.
+    let is_named = matches!(scope, Scope::Service(_) | Scope::Member(_))
+        || (*scope == Scope::Group && input.world.member_ids(input.group).len() == 1);
+    let options = &input.options.rollback;
+    let is_chosen =
+        is_named || *scope != Scope::Group || options.last_deploy || options.whole_deploy || !options.failed.is_empty();
+    let cleared = || cause_of_errors(input, service, Severity::Warning).filter(|_| !is_chosen);
+    if let Some(finding) = cleared().or_else(|| other_cause(input, service, Severity::Warning)) {
         draft.findings.push(finding);
     } else if breaks_others(input.world, service)
         && let Some(diagnosis) = ServiceReport::of(input.world, input.facts, service).diagnosis
     {
         let is_healthy = !input.world.state(&service.id).is_trouble();
-        // Whoever names the service itself has made that choice.
-        let is_named = matches!(scope, Scope::Service(_) | Scope::Member(_))
-            || (*scope == Scope::Group && input.world.member_ids(input.group).len() == 1);
         let severity = if is_healthy && !is_named { Severity::Warning } else { Severity::Info };
         let lead = if is_healthy { "it looks healthy, but " } else { "" };
         let message = format!("{lead}its last deploy {}", blame(&diagnosis.victims));

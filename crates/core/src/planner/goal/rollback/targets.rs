@@ -21,6 +21,7 @@ use crate::text::command::Flag;
 use crate::text::join_names;
 use crate::timeline::RunVerdict;
 use crate::timeline::limits::RECENT;
+use crate::world::Undo;
 use crate::world::exposure::Exposure;
 
 /// The most services that a finding names.
@@ -513,11 +514,11 @@ fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
 
 /// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
-    let Some((root, Some(remedy))) = root_cause(input.world, service) else { return false };
+    let Some((root, Some(undo))) = root_cause(input.world, service) else { return false };
     if !is_innocent(input.world, service) {
         return false;
     }
-    if !matches!(remedy, Command::Rollback(..)) || GroupKey::of(root) != *input.group || !has_way_back(input, root) {
+    if undo != Undo::Deploy || GroupKey::of(root) != *input.group || !has_way_back(input, root) {
         dead_ends.push(DeadEnd::new(&Scope::Group, DeadEndCause::Victim, &[service]));
     }
     true

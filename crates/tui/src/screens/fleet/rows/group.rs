@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::diagnosis::cause::causes;
-use pinnace_core::diagnosis::cause::erring::has_own_errors;
+use pinnace_core::diagnosis::cause::has_own_errors;
 use pinnace_core::diagnosis::running_logs::is_unchecked;
 use pinnace_core::diagnosis::{ServiceReport, concerns};
 use pinnace_core::history::{drift, returned};
@@ -113,7 +113,7 @@ pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
 }
 
 impl<'a> GroupMember<'a> {
-    fn report(&self, view: &FleetRowsInput<'_>) -> ServiceReport<'a> {
+    fn report(&self, view: &FleetRowsInput<'a>) -> ServiceReport<'a> {
         self.report.get_or_init(|| ServiceReport::of(view.world, view.facts, self.service)).clone()
     }
 
@@ -183,7 +183,7 @@ impl<'a> GroupMembers<'a> {
         self.services.iter().filter_map(|member| member.health)
     }
 
-    pub(super) fn heading(&self, view: &FleetRowsInput<'_>, key: &GroupKey, open: bool) -> GroupRow {
+    pub(super) fn heading(&self, view: &FleetRowsInput<'a>, key: &GroupKey, open: bool) -> GroupRow {
         // What ran to its end lacks no task.
         let unfinished = || self.healths().filter(|health| health.state != HealthState::Finished);
         let missing = (!self.missing.is_empty()).then(|| (HealthState::Missing, HealthState::Missing.into()));
@@ -205,7 +205,7 @@ impl<'a> GroupMembers<'a> {
             group: key.clone(),
             open,
             status: worst.map_or(HealthState::Unknown.into(), |(_, status)| status),
-            changed: self.services.iter().filter_map(|member| LastChange::of(member.service).at).max(),
+            changed: self.services.iter().filter_map(|member| LastChange::time(view.world, member.service)).max(),
             running: unfinished().map(|health| health.running).sum(),
             desired: unfinished().map(|health| health.desired).sum(),
             services: self.services.len() + self.missing.len(),
@@ -221,23 +221,23 @@ impl<'a> GroupMembers<'a> {
         }
     }
 
-    fn bad_deploy(&self, view: &FleetRowsInput<'_>) -> Option<(usize, Option<Time>)> {
+    fn bad_deploy(&self, view: &FleetRowsInput<'a>) -> Option<(usize, Option<Time>)> {
         // No deploy is blamed for a service of which nothing was read.
         let is_read = |member: &&GroupMember<'_>| view.world.knows_history(&member.service.id);
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).filter(is_read);
-        let loud: Vec<&GroupMember<'_>> = loud.collect();
+        let loud: Vec<&GroupMember<'a>> = loud.collect();
         if loud.len() < 2 {
             return None;
         }
         let reports: Vec<_> = loud.iter().map(|member| member.report(view)).collect();
         let incident = incidents(view.world, &reports).into_iter().find(|incident| !incident.alike.is_empty())?;
-        Some((1 + incident.alike.len(), LastChange::of(incident.head.service).at))
+        Some((1 + incident.alike.len(), LastChange::time(view.world, incident.head.service)))
     }
 
     /// Builds the rows of the services that are at least this urgent, under the cursor, or missing.
     pub(super) fn service_rows(
         &self,
-        view: &FleetRowsInput<'_>,
+        view: &FleetRowsInput<'a>,
         key: &GroupKey,
         least: Urgency,
     ) -> Vec<Arc<ServiceRow>> {
@@ -254,7 +254,7 @@ impl<'a> GroupMembers<'a> {
     }
 
     /// Builds the rows of the group: its heading, unless it is a lone service, and what is listed below.
-    fn rows(&self, view: &FleetRowsInput<'_>, key: &GroupKey, layout: GroupLayout) -> Vec<FleetRow> {
+    fn rows(&self, view: &FleetRowsInput<'a>, key: &GroupKey, layout: GroupLayout) -> Vec<FleetRow> {
         let mut rows = Vec::new();
         if key.kind != GroupKind::Service {
             rows.push(FleetRow::Group(Arc::new(self.heading(view, key, layout.open))));
@@ -461,7 +461,7 @@ impl RowCache {
     }
 }
 
-impl FleetRowsInput<'_> {
+impl<'a> FleetRowsInput<'a> {
     /// Returns the image that the pins in force demand of a service, if it has drifted.
     pub(super) fn due(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Option<String> {
         let pins = pins?;
@@ -470,7 +470,7 @@ impl FleetRowsInput<'_> {
         known.or_insert_with(|| Some(drift::of(self.world, group, pins, service)?.due)).clone()
     }
 
-    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, member: &GroupMember<'_>) -> Arc<ServiceRow> {
+    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, member: &GroupMember<'a>) -> Arc<ServiceRow> {
         let service = member.service;
         if let Some(known) = self.cache.borrow().rows.get(&service.id) {
             return Arc::clone(known);

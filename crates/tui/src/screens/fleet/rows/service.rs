@@ -1,7 +1,7 @@
 //! The construction of a service's row.
 
 use pinnace_core::diagnosis::cause::causes;
-use pinnace_core::diagnosis::cause::erring::has_own_errors;
+use pinnace_core::diagnosis::cause::has_own_errors;
 use pinnace_core::history::returned;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::PinDoc;
@@ -50,7 +50,7 @@ pub(super) fn row(
         image: clean(service.image()),
         ports: service.describe_ports(world.tasks(&service.id)),
         marks,
-        last_change: LastChange::of(service),
+        last_change: LastChange::of(view.world, service),
         note,
         ..bare_row(view, group, &service.name, member_of(service), summary)
     }

@@ -1,18 +1,44 @@
-//! What the log of a running service shows besides an error that marks it.
+//! The facts in the log of a running service: its requests before and after a deploy, lesser errors, and work that has stopped.
 
 use std::time::Duration;
 
 use crate::diagnosis::running_logs::TASKS;
+use crate::history::last_deploy;
 use crate::swarm::{Database, Service};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
 use crate::timeline::Workload;
-use crate::timeline::activity::{LoggedError, Requests, SPAN, StoppedWork, Unread, Weight};
-use crate::timeline::limits::SLACK;
+use crate::timeline::activity::{LoggedError, PreviousLog, Requests, SPAN, StoppedWork, Stretch, Unread, Weight};
+use crate::timeline::limits::{NEW_REVISION, SLACK};
 use crate::world::{RunningLog, World};
 
-/// Lists those facts. Each continues the word "log".
+/// Says what share of the requests fails with the error that marks a service, and what its previous revision logged.
+pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
+    let error = world.recurring_error(&service.id)?;
+    let example = error.explained.as_ref().map(|(_, request)| format!(" ({request})")).unwrap_or_default();
+    let now = error
+        .requests
+        .map(|now| format!("{} of {} requests to the affected paths fail{example}.", now.failed, now.all));
+    // The log from before a deploy of last month says little.
+    let is_news = |deployed| error.oldest.since(deployed) < NEW_REVISION && last_deploy(world, service).is_some();
+    let before = error.past.filter(|past| is_news(past.deployed)).map(|past| match past.before {
+        PreviousLog::Gone => "No log from before the deploy is left.".to_owned(),
+        PreviousLog::Unreadable => "The log from before the deploy could not be read.".to_owned(),
+        PreviousLog::Read(Stretch { requests: Some(then), .. }) if now.is_some() => {
+            format!("Before the deploy: {} of {}.", then.failed, then.all)
+        }
+        PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
+            format!("Before the deploy, the error did not occur in {}.", span(duration))
+        }
+        PreviousLog::Read(Stretch { errors, duration, .. }) => {
+            format!("Before the deploy, the error occurred {} in {}.", counted(errors, "time"), span(duration))
+        }
+    });
+    [now, before].into_iter().flatten().reduce(|now, before| format!("{now} {before}"))
+}
+
+/// Lists what the log shows besides an error that marks the service. Each continues the word "log".
 pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
     let Some(log) = world.running_log(&service.id) else { return Vec::from_iter(describe_unread(world, service)) };
     let lesser = log.errors.first().filter(|error| error.goes_on()).and_then(describe_lesser);
@@ -40,10 +66,10 @@ pub(super) fn describe_lesser(error: &LoggedError) -> Option<String> {
         Weight::Firm | Weight::Undecided => return None,
         Weight::Background => "an old error, in a small and steady share",
         Weight::Seldom => "a rare error",
-        Weight::AmongRequests => "an error that fails no request",
+        Weight::AmongRequests => "an error",
         Weight::Warning => "a warning",
     };
-    Some(clean(&format!("{what}: {} ({})", error.words.text, error.describe_rate())))
+    Some(clean(&format!("{what}: {} ({})", error.words.message, error.describe_rate())))
 }
 
 fn describe_requests(world: &World, service: &Service) -> Option<String> {

@@ -4,7 +4,7 @@ use crate::diagnosis::NEIGHBOURS;
 use crate::swarm::{GroupKey, Service};
 use crate::timeline::Workload;
 use crate::timeline::activity::LoggedError;
-use crate::timeline::limits::USUAL_START;
+use crate::timeline::limits::{SAME_ONSET, USUAL_START};
 use crate::world::World;
 
 /// Finds the job with whose run an error began in a task that was there before it. New tasks may have brought the error themselves.
@@ -18,7 +18,7 @@ pub(super) fn suspect<'a>(world: &'a World, service: &Service, error: &LoggedErr
             let Some(started) = run.task.created else { return false };
             let ended = run.task.since.filter(|_| run.task.state.is_over());
             let was_there = past.in_old_tasks.is_some() || past.deployed.after(USUAL_START) < started;
-            was_there && started <= began && ended.is_none_or(|ended| began <= ended.after(USUAL_START))
+            was_there && started <= began && ended.is_none_or(|ended| began <= ended.after(SAME_ONSET))
         })
     })
 }

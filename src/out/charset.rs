@@ -2,7 +2,7 @@
 
 /// Returns whether the environment says that the terminal has no UTF-8. No locale at all says nothing: `ssh` and `docker exec`
 /// often pass none.
-pub(super) fn is_ascii_only(variable: impl Fn(&str) -> Option<String>) -> bool {
+pub(crate) fn is_ascii_only(variable: impl Fn(&str) -> Option<String>) -> bool {
     let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(&variable).find(|locale| !locale.is_empty());
     match locale {
         Some(locale) => !locale.to_lowercase().replace('-', "").contains("utf8"),

@@ -1,29 +1,20 @@
 //! Watches the log of a service at the end of a change, until it shows whether the change has brought an error, or ended one.
 
-use std::time::Duration;
-
-use super::facts::{describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_pass};
-use super::{Blame, Erring};
+use super::Attribution;
+use super::log_facts::{describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_pass};
 use crate::diagnosis::running_logs::{first_write, log_query};
 use crate::swarm::{Service, ServiceId};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::{Time, span};
 use crate::timeline::activity::{
-    Activity, BaselineQuery, EarlierRun, ErrorOnset, LogCheck, LogQuery, LoggedError, Period, Repair, RepairEnd, SPAN,
-    Unread, Weight,
+    Activity, BaselineQuery, EarlierRun, ErrorOnset, LogCheck, LogQuery, LoggedError, NewError, Period, Repair,
+    RepairEnd, SPAN, Unread, Weight,
 };
-use crate::timeline::limits::{SETTLED, USUAL_START};
+use crate::timeline::limits::{
+    ERROR_PATIENCE, FIRST_REQUESTS, JUST_NOW, LONGEST_CONFIRMATION, REGULAR_REQUESTS, SETTLED,
+};
 use crate::world::{RunningLog, World};
-
-/// An error has to come again after half of its telling pause, or half of this.
-const LONGEST_CONFIRMATION: Duration = Duration::from_secs(20);
-/// An error of this age came while a task was watched, and not with its start.
-const JUST_NOW: Duration = Duration::from_secs(8);
-/// The longest wait for the requests that the old tasks got. A proxy may send a new task none for 18 s.
-const FIRST_REQUESTS: Duration = Duration::from_secs(20);
-/// A route that was asked for this often will be asked for during a watch.
-const REGULAR: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
@@ -84,14 +75,14 @@ impl LogWatch {
         let Some(log) = world.running_log(&service.id) else {
             return LogStanding::Checked(LogCheck { warnings: self.unread(world, service), ..LogCheck::default() });
         };
-        let look = Look { world, service, log, sum: log.sum(), former: self.former_error(log), now };
+        let attribution = Attribution::of_errors(world, service).unwrap_or_default();
+        let look = Look { world, service, log, attribution, sum: log.sum(), former: self.former_error(log), now };
         if self.is_repair() && look.former.is_none() {
             return LogStanding::Checked(LogCheck::default());
         }
 
-        let erring = Erring::of(world, service);
-        let is_confirmed = erring.as_ref().is_some_and(|erring| self.has_come_again(erring.error));
-        let decides = self.is_repair() || erring.is_some_and(|erring| self.blames(&erring));
+        let is_confirmed = world.recurring_error(&service.id).is_some_and(|error| self.has_come_again(error));
+        let decides = self.is_repair() || self.blames(&look);
         match self.wait(&look).filter(|_| may_wait && !(is_confirmed && decides)) {
             Some(wait) => LogStanding::Waits(wait),
             None => LogStanding::Checked(self.check(&look, is_confirmed)),
@@ -127,7 +118,7 @@ impl LogWatch {
             }
             (Purpose::Repair | Purpose::Restart, Some(former)) => {
                 let is_proven = former.would_show(look.sum.stretch_after(former));
-                (waited < USUAL_START && !is_proven).then_some("waiting to see whether its errors have stopped")
+                (waited < ERROR_PATIENCE && !is_proven).then_some("waiting to see whether its errors have stopped")
             }
             _ => None,
         }
@@ -135,7 +126,7 @@ impl LogWatch {
 
     /// Returns whether an error may yet decide the outcome.
     fn is_open(&self, error: &LoggedError, look: &Look<'_>) -> bool {
-        let is_recent = look.now.since(error.last) < USUAL_START;
+        let is_recent = look.now.since(error.last) < ERROR_PATIENCE;
         // A visitor's request is no part of a start.
         let is_after_start = error.is_of_visits() || error.last >= self.began.before(JUST_NOW);
         let has_stopped = error.recurs() && error.would_show(look.sum.stretch_after(error));
@@ -143,30 +134,33 @@ impl LogWatch {
             return false;
         }
 
-        if let Some(erring) = Erring::of(look.world, look.service).filter(|erring| erring.error.is_like(error)) {
-            return self.is_repair() || self.blames(&erring);
+        if look.attribution.error.is_some_and(|marking| marking.is_like(error)) {
+            return self.is_repair() || self.blames(look);
         }
         // It has come too seldom so far, or has paused.
         match self.purpose {
             _ if error.weight == Weight::Firm && error.goes_on() => false,
             Purpose::Repair | Purpose::Restart => look.former.as_ref().is_some_and(|former| former.is_like(error)),
             Purpose::Deploy if error.recurs() => ErrorOnset::of(error) == ErrorOnset::WithDeploy,
-            Purpose::Deploy => ErrorOnset::of(error) <= ErrorOnset::PossiblyWithDeploy,
+            Purpose::Deploy => error.past.is_some() && ErrorOnset::of(error) != ErrorOnset::Older,
             Purpose::Bystander => Some(error.oldest) >= self.change_began,
         }
     }
 
-    fn blames(&self, erring: &Erring<'_>) -> bool {
+    /// Returns whether the change is blamed for the error that marks the service.
+    fn blames(&self, look: &Look<'_>) -> bool {
+        let attribution = &look.attribution;
+        let is_by_job = attribution.blamed_job().is_some();
         match self.purpose {
-            Purpose::Deploy => matches!(erring.blame, Blame::Release | Blame::Job),
-            Purpose::Bystander => erring.blame == Blame::Job && Some(erring.error.oldest) >= self.change_began,
+            Purpose::Deploy => is_by_job || attribution.came_with_deploy(),
+            Purpose::Bystander => is_by_job && attribution.error.map(|error| error.oldest) >= self.change_began,
             Purpose::Repair | Purpose::Restart => false,
         }
     }
 
     fn check(&self, look: &Look<'_>, is_confirmed: bool) -> LogCheck {
         let Look { world, service, log, .. } = *look;
-        let erring = Erring::of(world, service);
+        let is_blamed = is_confirmed && self.blames(look);
         let mut check = LogCheck::default();
         match self.purpose {
             Purpose::Repair | Purpose::Restart => {
@@ -174,8 +168,7 @@ impl LogWatch {
                 return check;
             }
             Purpose::Bystander => {
-                let blamed = erring.filter(|erring| is_confirmed && self.blames(erring));
-                check.new_error = blamed.map(|erring| erring.as_new_error(true));
+                check.new_error = look.new_error(true).filter(|_| is_blamed);
                 return check;
             }
             Purpose::Deploy => {}
@@ -183,8 +176,7 @@ impl LogWatch {
 
         let is_new =
             |error: &LoggedError| ErrorOnset::of(error) != ErrorOnset::Older && Some(error.last) >= self.all_up;
-        let erring = erring.filter(|erring| is_new(erring.error));
-        check.new_error = erring.map(|erring| erring.as_new_error(is_confirmed && self.blames(&erring)));
+        check.new_error = look.new_error(is_blamed).filter(|_| look.attribution.error.is_some_and(is_new));
         let previous = log.baseline.as_ref().and_then(|baseline| baseline.earlier_runs.first());
         let former = look.former.as_ref();
         let former =
@@ -224,19 +216,34 @@ struct Look<'a> {
     world: &'a World,
     service: &'a Service,
     log: &'a RunningLog,
+    attribution: Attribution<'a>,
     sum: Activity,
     former: Option<LoggedError>,
     now: Time,
 }
 
 impl Look<'_> {
+    /// Returns what the end of a deploy says about the error that marks the service.
+    fn new_error(&self, is_blamed: bool) -> Option<NewError> {
+        let error = self.attribution.error?;
+        Some(NewError {
+            text: error.words.message.clone(),
+            count: error.count,
+            is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
+            is_blamed,
+            requests: error.requests.map(|requests| requests.all),
+            job: self.attribution.blamed_job().map(|job| job.name.clone()),
+        })
+    }
+
     /// Returns whether the new tasks have yet to get the requests that the old ones got regularly.
     fn lacks_requests(&self) -> bool {
         let Some((old, end)) = self.log.baseline.as_ref().and_then(|it| Some((it.read()?, it.first_write))) else {
             return false;
         };
         let before = Period::ending(end, SPAN);
-        let often = usize::try_from(old.covered(before).as_secs() / REGULAR.as_secs()).unwrap_or(usize::MAX).max(3);
+        let often =
+            usize::try_from(old.covered(before).as_secs() / REGULAR_REQUESTS.as_secs()).unwrap_or(usize::MAX).max(3);
         if old.visits(before).all < often {
             return false;
         }
@@ -255,7 +262,7 @@ impl Look<'_> {
             } else {
                 "it now logs another error"
             };
-            (end, format!("{what}: {}", error.words.text))
+            (end, format!("{what}: {}", error.words.message))
         } else if let Some(why) = describe_unread(self.world, self.service).filter(|_| !self.sum.is_empty()) {
             (RepairEnd::Unknown, format!("it is not known whether its errors have stopped; its log was {why}"))
         } else if former.would_show(after) {

@@ -1,0 +1,68 @@
+//! The two ends of a call that fails: the nodes that the error comes from, and the service and nodes that it names.
+
+use std::collections::BTreeSet;
+
+use crate::swarm::postmortem::LastWords;
+use crate::swarm::{NodeId, Service, Task};
+use crate::timeline::activity::LoggedError;
+use crate::world::World;
+
+pub(crate) struct FailingCall<'a> {
+    /// The host names of the client's nodes.
+    pub from: BTreeSet<&'a str>,
+    pub server: &'a Service,
+    /// The nodes of the addresses in the errors. A name or a virtual address stands for all nodes on which the server runs.
+    pub to: BTreeSet<&'a str>,
+    /// The nodes on which the server also runs.
+    pub spared: BTreeSet<&'a str>,
+}
+
+impl<'a> FailingCall<'a> {
+    /// `tasks` are those that logged the error. `None` unless the error names exactly one service.
+    pub fn of(world: &'a World, client: &'a Service, words: &LastWords, tasks: &[&Task]) -> Option<Self> {
+        let [server] = callees(world, client, words)[..] else { return None };
+        let running = host_names(world, world.running_tasks(&server.id).filter_map(|task| task.node.as_ref()));
+        let called = words.calls.values().flatten().filter(|(id, _)| *id == server.id);
+        let mut to = host_names(world, called.map(|(_, node)| node));
+        if to.is_empty() {
+            to.clone_from(&running);
+        }
+        let from = host_names(world, tasks.iter().filter_map(|task| task.node.as_ref()));
+        Some(Self { from, server, spared: &running - &to, to })
+    }
+
+    pub fn crosses_nodes(&self) -> bool {
+        !self.to.is_empty() && self.from.is_disjoint(&self.to)
+    }
+}
+
+/// Lists the services that an error names, or else those that have the addresses in earlier errors of its kind.
+pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
+    let named = world.named_in(client, words);
+    if !named.is_empty() {
+        return named;
+    }
+    let called: BTreeSet<_> = words.calls.values().flatten().map(|(id, _)| id).filter(|id| **id != client.id).collect();
+    called.into_iter().filter_map(|id| world.services.get(id)).collect()
+}
+
+/// Splits the running tasks whose logs were read into those that logged an error and those that did not.
+pub(crate) fn tasks_by_error<'a>(world: &'a World, service: &Service, error: &LoggedError) -> [Vec<&'a Task>; 2] {
+    let log = world.running_log(&service.id);
+    let mut split = [Vec::new(), Vec::new()];
+    for task in world.running_tasks(&service.id) {
+        if let Some(activity) = log.and_then(|log| log.tasks.get(&task.id)) {
+            split[usize::from(!activity.has(error))].push(task);
+        }
+    }
+    split
+}
+
+pub(crate) fn host_names<'a, 'n>(world: &'a World, nodes: impl Iterator<Item = &'n NodeId>) -> BTreeSet<&'a str> {
+    nodes.filter_map(|id| Some(world.nodes.get(id)?.hostname.as_str())).collect()
+}
+
+/// Names a few nodes in a sentence.
+pub(crate) fn listed(nodes: &BTreeSet<&str>) -> String {
+    crate::text::join_names(&Vec::from_iter(nodes), 3)
+}

@@ -1,0 +1,170 @@
+//! Who is blamed for an error that a running service keeps logging, and what to do about it.
+//!
+//! `timeline::activity` compares the logs with those of the previous revision. This module collects the other facts, with the help of
+//! `backends` and `jobs`, and `rules::logged_error` decides.
+
+mod backends;
+mod jobs;
+mod words;
+
+use super::Attribution;
+use super::rules::logged_error::ErrorFacts;
+use super::suspect::{Cause, Link, Objection};
+use super::used_service::{Event, UsedService};
+use crate::diagnosis::calls::{FailingCall, callees, listed, tasks_by_error};
+use crate::diagnosis::remedy::{advice, step};
+use crate::diagnosis::{NEIGHBOURS, NextStep, Remedy};
+use crate::history::{Deploy, Past};
+use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::{GroupKey, Service};
+use crate::text::command::Command;
+use crate::timeline::activity::{ErrorOnset, LoggedError};
+use crate::timeline::limits::{RECENT, SETTLED, SLACK, USUAL_START};
+use crate::world::{Undo, UnknownHost, World};
+
+pub(crate) use self::backends::may_be_behind;
+
+impl<'a> Attribution<'a> {
+    /// `None` unless a running task of the service keeps logging an error.
+    pub fn of_errors(world: &'a World, service: &'a Service) -> Option<Self> {
+        let error = world.recurring_error(&service.id)?;
+        let mut facts = own_facts(world, service, error);
+        facts.server = backends::down(world, service, error);
+
+        // A service that only passes on the errors of another has the same remedy.
+        let mut remedy = None;
+        if facts.server.is_none()
+            && let Some(backend) = backends::last_failing(world, service)
+            && let Some(behind) = Self::of_errors(world, backend)
+        {
+            let undo = behind.remedy.as_ref().filter(|remedy| remedy.rolls_back(backend)).map(|_| Undo::Deploy);
+            facts.server = Some(match behind.cause() {
+                Some(Cause::Service(root)) => root.clone(),
+                _ => UsedService { undo, ..UsedService::of(backend, Event::LogsErrors, None) },
+            });
+            remedy = behind.remedy;
+        }
+        if facts.server.is_none() && !facts.ended_in_rollout {
+            facts.server = backends::with_lower_limit(world, service, error);
+        }
+
+        let attribution = Self { error: Some(error), suspects: Vec::from_iter(facts.suspect()), remedy: None };
+        let remedy = remedy.unwrap_or_else(|| match attribution.cause() {
+            Some(Cause::Service(used)) => used.remedy(),
+            Some(Cause::Job(job)) => Remedy::ReadLog(job.id.clone()),
+            Some(_) if Past::of(world, service).has_gone_back() => {
+                step("choose an earlier revision", Command::Revisions(service.name.clone())).into()
+            }
+            Some(_) => Remedy::RollBack(service.id.clone()),
+            None => where_to_look(world, service, error),
+        });
+        Some(Self { remedy: Some(remedy), ..attribution })
+    }
+
+    /// Returns whether the error came with the first work of the last deploy. Unlike the blame, this holds while the error pauses, so
+    /// that a watch keeps waiting for it.
+    pub(in crate::diagnosis) fn came_with_deploy(&self) -> bool {
+        self.suspects.iter().any(|suspect| {
+            let is_linked = suspect.is_deploy() && suspect.link == Some(Link::FailedFromFirstTask);
+            is_linked && matches!(suspect.objection, None | Some(Objection::EndedInRollout))
+        })
+    }
+}
+
+/// Returns whether a service keeps logging errors for which no other service is blamed.
+pub fn has_own_errors(world: &World, service: &Service) -> bool {
+    Attribution::of_errors(world, service).is_some_and(|attribution| attribution.blamed_server().is_none())
+}
+
+fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError) -> ErrorFacts<'a> {
+    let past = Past::of(world, service);
+    let deploy = compared_deploy(world, service, &past, error);
+    let origin = world.earlier_erring_tasks(&service.id).pop().and_then(|task| past.deploy_of(task));
+    let mut edited = deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
+    let start = error.past.filter(|past| past.is_start_whole).map(|past| past.start.duration);
+    ErrorFacts {
+        server: None,
+        job: jobs::suspect(world, service, error),
+        onset: if deploy.is_some() { ErrorOnset::of(error) } else { ErrorOnset::Unknown },
+        clean_start: start.filter(|start| *start >= SETTLED),
+        is_origin_undone: origin.is_some_and(|origin| past.has_returned_from(origin)),
+        origin: origin.cloned(),
+        names_edit: edited.any(|name| error.words.variables.contains(name)),
+        may_be_elsewhere: may_be_elsewhere(world, service, error),
+        ended_in_rollout: ended_in_rollout(world, service, error),
+        deploy,
+    }
+}
+
+/// Returns the last deploy, if the tasks that were read have its revision, and the log that stands for its start is from that time.
+fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error: &LoggedError) -> Option<Deploy<'a>> {
+    let read = &world.running_log(&service.id)?.tasks;
+    let task =
+        world.running_tasks(&service.id).filter(|task| read.contains_key(&task.id)).max_by_key(|task| task.created)?;
+    // A revision that Docker has rolled back is nothing to return to.
+    if !service.is_revision_of(task) || service.rollback().is_some() {
+        return None;
+    }
+    let first_created = error.past?.deployed;
+    past.last_deploy()
+        .filter(|deploy| (deploy.at.before(SLACK)..deploy.at.after(RECENT)).contains(&first_created))
+        .cloned()
+}
+
+fn may_be_elsewhere(world: &World, service: &Service, error: &LoggedError) -> bool {
+    let named = world.named_in(service, &error.words);
+    let is_about_unknown_host =
+        named.is_empty() && matches!(error.words.topic, Topic::Timeout | Topic::Connection | Topic::Password);
+    matches!(error.words.topic, Topic::Disk | Topic::Machine)
+        || is_about_unknown_host
+        || backends::is_passed_on(world, service, error)
+        || named.iter().any(|server| backends::is_in_doubt(world, service, server, error))
+}
+
+/// Services often fail for each other while they are being replaced. Such errors can look current until their paths are requested again.
+fn ended_in_rollout(world: &World, service: &Service, error: &LoggedError) -> bool {
+    let has_paused =
+        world.running_log(&service.id).is_some_and(|log| log.read.since(error.last) > error.telling_pause());
+    let group = GroupKey::of(service);
+    let mut rollouts = world.members(&group).take(NEIGHBOURS).filter_map(|member| member.update.as_ref());
+    has_paused && rollouts.any(|rollout| rollout.started <= Some(error.last) && Some(error.last) <= rollout.completed)
+}
+
+/// Returns the next step for an error for which nothing is blamed. It follows what the error names.
+fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remedy {
+    let (words, name) = (&error.words, service.name.clone());
+    // A proxy that follows the swarm stops calling a replaced task by itself, after a few seconds.
+    let is_stale = words.names_only_unused_addresses() && callees(world, service, words).is_empty();
+    if is_stale && error.last.since(error.oldest) >= USUAL_START {
+        return step(
+            format!("restart {name}, so that it looks the address up again"),
+            Command::Redeploy(name, Vec::new()),
+        )
+        .into();
+    }
+    if words.topic == Topic::Disk && !world.is_sampling() {
+        return step("measure the disks", Command::MeasureNodes(name)).into();
+    }
+    if let Some(check) = check_outside_host(world, service, words) {
+        return check.into();
+    }
+    let [failing, _] = tasks_by_error(world, service, error);
+    let Some(call) = FailingCall::of(world, service, words, &failing) else {
+        // With several services to choose from, only the log shows which one fails most.
+        return Remedy::ReadLog(service.id.clone());
+    };
+    let server_error = world.ongoing_error(&call.server.id);
+    if let Some(check) = server_error.and_then(|error| check_outside_host(world, call.server, &error.words)) {
+        return check.into();
+    }
+    if words.is_unreachable && call.crosses_nodes() {
+        return advice(format!("check the network between {} and {}", listed(&call.from), listed(&call.to))).into();
+    }
+    Remedy::ReadLog(call.server.id.clone())
+}
+
+fn check_outside_host(world: &World, service: &Service, words: &LastWords) -> Option<NextStep> {
+    let [UnknownHost::Outside(host), ..] = world.unknown_hosts(service, words)[..] else { return None };
+    // A proxy's error also names the site that its visitor asked for.
+    callees(world, service, words).is_empty().then(|| advice(format!("check {host}, which is outside the swarm")))
+}

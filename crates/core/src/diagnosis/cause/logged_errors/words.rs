@@ -1,0 +1,59 @@
+//! The words for who is blamed for a logged error.
+
+use crate::diagnosis::Attribution;
+use crate::diagnosis::cause::suspect::{Cause, Link, Objection};
+use crate::text::clean;
+use crate::time::span;
+
+impl Attribution<'_> {
+    /// Adds to a text where the logged errors come from, if that is known.
+    pub(crate) fn with_origin(&self, text: &str) -> String {
+        let is_inherited = self.suspects.first().is_some_and(|first| first.link == Some(Link::Inherited));
+        clean(&match self.cause() {
+            Some(Cause::Service(server)) => format!("{text}, likely because of {}", server.name),
+            Some(Cause::Job(job)) => format!("{text}, since the job {} ran", job.name),
+            Some(_) if is_inherited => format!("{text}, since an earlier deploy"),
+            Some(_) => format!("{text}, since its deploy"),
+            None if self.clears_deploy() => format!("{text}, older than its deploy"),
+            None => text.to_owned(),
+        })
+    }
+
+    /// Says who is blamed for the logged error, or else what is known about the service's last deploy.
+    pub fn describe_error_cause(&self) -> Option<String> {
+        let suspect = self.error.and(self.suspects.first())?;
+        Some(clean(&match (&suspect.cause, suspect.objection) {
+            (Cause::Service(server), _) if server.event.is_change() => {
+                format!("likely: {} when the errors began.", server.describe())
+            }
+            (Cause::Service(server), _) => format!("likely: {}.", server.describe()),
+            (Cause::Job(job), _) => {
+                format!(
+                    "likely: the job {}. The errors began when it ran, and a rollback does not undo a job.",
+                    job.name
+                )
+            }
+            (Cause::Deploy(deploy), None) => {
+                let reason = match suspect.link? {
+                    Link::Inherited => "The errors began with that deploy, and no later one has ended them.",
+                    _ => "The errors began with the first work of the new tasks.",
+                };
+                format!("likely: its own deploy{}. {reason}", deploy.describe(", which changed its"))
+            }
+            (_, Some(Objection::TroubleIsOlder)) => {
+                "not its last deploy: the previous revision logged this error too.".to_owned()
+            }
+            (_, Some(Objection::RolledBack)) => "not its last deploy: the error went on after the rollback.".to_owned(),
+            (_, Some(Objection::RanWell(time))) => {
+                format!("not known. The tasks of its last deploy first ran for {} without this error.", span(time))
+            }
+            (_, Some(Objection::EndedInRollout)) => {
+                "not known. The error has not occurred since the rollout ended.".to_owned()
+            }
+            (_, Some(Objection::OtherHost)) => {
+                "not known. The errors began with its last deploy, but they are about another host.".to_owned()
+            }
+            _ => return None,
+        }))
+    }
+}

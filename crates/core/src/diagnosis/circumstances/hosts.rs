@@ -1,0 +1,102 @@
+//! The facts about the hosts that an error names: whose they are, where they run, and what they log themselves.
+
+use std::net::Ipv4Addr;
+
+use crate::diagnosis::NEIGHBOURS;
+use crate::diagnosis::calls::{FailingCall, callees, listed};
+use crate::diagnosis::cause::Trouble;
+use crate::swarm::host_names::HostName;
+use crate::swarm::postmortem::{LastWords, Topic};
+use crate::swarm::{HealthState, Service, Task};
+use crate::text::clean;
+use crate::timeline::limits::TELLING_COUNT;
+use crate::world::{UnknownHost, World};
+
+/// Lists the facts about the services that an error names. `tasks` are those that logged the error.
+pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks: &[&Task]) -> Vec<String> {
+    let call = FailingCall::of(world, client, words, tasks);
+    let mut facts = Vec::new();
+    for server in callees(world, client, words).into_iter().take(2) {
+        facts.extend(describe_server(world, client, server, call.as_ref()));
+        let crashed =
+            Trouble::of(world, server).filter(|trouble| !trouble.is_over()).and_then(|trouble| trouble.last_words());
+        let error = crashed.or(world.ongoing_error(&server.id).map(|error| &error.words));
+        facts.extend(
+            error
+                .filter(|words| words.topic != Topic::NoError)
+                .map(|words| format!("{} logs: {}", server.name, words.message)),
+        );
+    }
+    facts.iter().map(|fact| clean(fact)).collect()
+}
+
+/// Lists the facts about the names and addresses in an error that belong to no service. `blamed` is a name that the cause explains.
+pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blamed: Option<&str>) -> Vec<String> {
+    let mut facts: Vec<String> =
+        words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
+    // A proxy's error also names the site that its visitor asked for.
+    let names_service = !words.owners.is_empty() || !callees(world, client, words).is_empty();
+    facts.extend(world.unknown_hosts(client, words).into_iter().filter_map(|host| match host {
+        UnknownHost::Outside(name) if !names_service => Some(format!("{name} is outside the swarm")),
+        UnknownHost::Missing(name) if Some(name) != blamed => {
+            Some(format!("no service answers to {name} in its networks"))
+        }
+        _ => None,
+    }));
+    facts.iter().take(2).map(|fact| clean(fact)).collect()
+}
+
+/// `None` for the address of a service or a task.
+fn describe_address(world: &World, client: &Service, words: &LastWords, ip: Ipv4Addr) -> Option<String> {
+    let text = ip.to_string();
+    if world.answering(client, HostName::of(&text)).next().is_some() {
+        return None;
+    }
+    if let Some(node) = world.nodes.values().find(|node| node.address == text) {
+        return Some(format!("{ip} is the address of the node {}", node.hostname));
+    }
+    match words.owners.get(&ip) {
+        Some(Some(_)) => None,
+        Some(None) => {
+            Some(format!("no service or running task in its network has the address {ip}; it may have kept an old one"))
+        }
+        // The address may have been left out of the error's message.
+        None => (!words.message.contains(&text)).then(|| format!("the failing calls go to {ip}")),
+    }
+}
+
+fn describe_server(
+    world: &World,
+    client: &Service,
+    server: &Service,
+    call: Option<&FailingCall<'_>>,
+) -> Option<String> {
+    let nodes = |service: &Service| {
+        world.host_names(&Vec::from_iter(world.tasks(&service.id).iter().filter(|task| task.is_up())))
+    };
+    let (name, health) = (&server.name, world.health(&server.id)?);
+    let mut fact = match call.filter(|call| !call.from.is_empty()) {
+        _ if health.state != HealthState::Ok => {
+            format!(
+                "the error names {name}, which is {}, with {}/{} tasks",
+                health.label(),
+                health.running,
+                health.desired
+            )
+        }
+        Some(call) => format!("the failing calls go from {} to {name} on {}", listed(&call.from), listed(&call.to)),
+        None => format!("the error names {name}, which runs on {}", nodes(server)),
+    };
+    let is_frequent = world.recurring_error(&client.id).is_some_and(|error| error.count >= TELLING_COUNT);
+    if let Some(call) = call.filter(|call| is_frequent && !call.spared.is_empty()) {
+        fact = format!("{fact}, and not to its tasks on {}", listed(&call.spared));
+    }
+    let runs = |other: &&Service| other.id != client.id && world.state(&other.id) == HealthState::Ok;
+    Some(match world.clients_of(server).take(NEIGHBOURS).find(runs) {
+        Some(other) if world.recurring_error(&other.id).is_some() => {
+            format!("{fact}; {} uses it too, and logs errors", other.name)
+        }
+        Some(other) => format!("{fact}; {} uses it too, and runs on {}", other.name, nodes(other)),
+        None => fact,
+    })
+}

@@ -1,0 +1,141 @@
+//! What to do about a failure. Code decides on a [`Remedy`]; only [`Remedy::step`] turns one into words and a command.
+
+use serde::{Deserialize, Serialize};
+
+use crate::history::last_deploy;
+use crate::swarm::{GroupKey, Service, ServiceId};
+use crate::text::clean;
+use crate::text::command::{Command, Flag};
+use crate::world::{Undo, World};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Remedy {
+    RollBack(ServiceId),
+    /// Several services failed together, and have to be rolled back together.
+    RollBackGroup(GroupKey),
+    /// Scales a stopped service back to this many replicas.
+    Start(ServiceId, u64),
+    /// Nothing better is known than to read the log of this service.
+    ReadLog(ServiceId),
+    /// A step on which no plan depends.
+    Other(NextStep),
+}
+
+impl Remedy {
+    /// Returns the remedy for a service that others fail for.
+    pub(super) fn for_root(root: &Service, undo: Option<Undo>) -> Self {
+        let id = root.id.clone();
+        match undo {
+            Some(Undo::Deploy) => Self::RollBack(id),
+            Some(Undo::Stop(replicas)) => Self::Start(id, replicas),
+            None => Self::ReadLog(id),
+        }
+    }
+
+    pub fn rolls_back(&self, service: &Service) -> bool {
+        matches!(self, Self::RollBack(id) if *id == service.id)
+    }
+
+    pub(crate) fn only_reads_log(&self) -> bool {
+        matches!(self, Self::ReadLog(_))
+    }
+
+    /// Words the remedy for a reader who is looking at `subject`. `None` if the service that it is about no longer exists.
+    pub(crate) fn step(&self, world: &World, subject: &Service) -> Option<NextStep> {
+        let name = |id: &ServiceId| Some(world.services.get(id)?.name.clone());
+        Some(match self {
+            Self::RollBack(id) => rollback(world, world.services.get(id)?, subject),
+            Self::RollBackGroup(group) => {
+                let is_cluster = world.members(group).any(|member| world.has_troubled_peer(member));
+                let text = if is_cluster { "roll the database cluster back" } else { "roll them back" };
+                step(text, Command::rollback(&group.to_string()))
+            }
+            Self::Start(id, replicas) => {
+                step(format!("start {} again", name(id)?), Command::Scale(name(id)?, *replicas))
+            }
+            Self::ReadLog(id) if *id == subject.id => step("read the log", Command::Logs(name(id)?)),
+            Self::ReadLog(id) => step(format!("read the log of {}", name(id)?), Command::Logs(name(id)?)),
+            Self::Other(next) => next.clone(),
+        })
+    }
+}
+
+impl From<NextStep> for Remedy {
+    fn from(next: NextStep) -> Self {
+        Self::Other(next)
+    }
+}
+
+fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
+    let looks_healthy = !world.is_unsettled(service) && world.recurring_error(&service.id).is_none();
+    // Without this flag, `rollback` restores only the image of a healthy service.
+    let needs_flag = looks_healthy && last_deploy(world, service).is_some_and(|deploy| !deploy.edits.is_empty());
+    let command = Command::Rollback(service.name.clone(), Vec::from_iter(needs_flag.then_some(Flag::LastDeploy)));
+    if service.id == subject.id && !looks_healthy {
+        step("roll it back", command)
+    } else {
+        step(format!("roll {} back", service.name), command)
+    }
+}
+
+/// The next step in a [`Diagnosis`](super::Diagnosis).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NextStep {
+    /// The instruction.
+    pub text: String,
+    /// The command that does it; empty if no single command does.
+    #[serde(with = "as_line")]
+    pub command: Option<Command>,
+}
+
+impl NextStep {
+    /// Returns its command line; empty if it has none.
+    pub fn line(&self) -> String {
+        self.command.as_ref().map(Command::line).unwrap_or_default()
+    }
+}
+
+impl std::fmt::Display for NextStep {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.command {
+            Some(command) => write!(out, "{}: {command}", self.text),
+            None => out.write_str(&self.text),
+        }
+    }
+}
+
+pub(super) fn advice(text: impl AsRef<str>) -> NextStep {
+    NextStep { text: clean(text.as_ref()), command: None }
+}
+
+pub(super) fn step(text: impl AsRef<str>, command: Command) -> NextStep {
+    NextStep { command: Some(command), ..advice(text) }
+}
+
+/// `limit` is the present one, in bytes.
+pub(super) fn double_memory(service: &Service, limit: u64) -> NextStep {
+    step(
+        "double the memory limit",
+        Command::Set(service.name.clone(), vec![Flag::LimitMemory(limit.saturating_mul(2))]),
+    )
+}
+
+pub(super) fn free_space(nodes: &str) -> NextStep {
+    advice(format!("free space on {nodes}; `docker system df` there shows what uses it"))
+}
+
+mod as_line {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use super::Command;
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub fn serialize<S: Serializer>(command: &Option<Command>, out: S) -> Result<S::Ok, S::Error> {
+        out.serialize_str(&command.as_ref().map(Command::line).unwrap_or_default())
+    }
+
+    pub fn deserialize<'a, D: Deserializer<'a>>(input: D) -> Result<Option<Command>, D::Error> {
+        let line = String::deserialize(input)?;
+        Ok((!line.is_empty()).then_some(Command::Line(line)))
+    }
+}

@@ -1,0 +1,101 @@
+//! The last minutes of a stack's logs in slices of equal length, for its activity chart: what is asked for, and how it is summed up.
+
+use std::ops::AddAssign;
+use std::time::Duration;
+
+use super::{Activity, Answer, Event, Period, QueriedTask, Unread};
+use crate::swarm::{GroupKey, ServiceId};
+use crate::time::Time;
+
+/// The length of the shortest bar of a chart.
+pub(crate) const SLICE: Duration = Duration::from_secs(10);
+/// The number of slices in a chart, which makes 15 minutes.
+pub(crate) const SLICES: u32 = 90;
+
+/// Asks for the logs of a stack's tasks, whether they still run or not.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ChartQuery {
+    pub group: GroupKey,
+    /// The time at which the chart begins.
+    pub from: Time,
+    pub tasks: Vec<ChartedTask>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ChartedTask {
+    pub service: ServiceId,
+    pub task: QueriedTask,
+    /// `None` while the task runs.
+    pub ended: Option<Time>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChartReading {
+    pub query: ChartQuery,
+    /// One for each task of the query.
+    pub tasks: Vec<Result<Activity, Unread>>,
+    /// The services whose logs were too large to be read back to the start of the chart.
+    pub cut: Vec<ServiceId>,
+}
+
+/// What tasks logged in some time. Health checks are left out.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Tally {
+    /// The requests that were answered, including those that were refused or failed.
+    pub requests: usize,
+    /// Those with a 4xx status.
+    pub refused: usize,
+    /// Those with a 5xx status.
+    pub failed: usize,
+    /// The lines that are not requests, including errors.
+    pub lines: usize,
+    pub errors: usize,
+}
+
+impl AddAssign for Tally {
+    fn add_assign(&mut self, other: Self) {
+        self.requests += other.requests;
+        self.refused += other.refused;
+        self.failed += other.failed;
+        self.lines += other.lines;
+        self.errors += other.errors;
+    }
+}
+
+impl Tally {
+    fn of(event: Event, count: usize) -> Self {
+        let count_if = |is_meant: bool| if is_meant { count } else { 0 };
+        match event {
+            _ if event.is_probe() => Self::default(),
+            Event::Request(_, answer) => Self {
+                requests: count,
+                refused: count_if(answer == Answer::Refused),
+                failed: count_if(answer == Answer::Failed),
+                ..Self::default()
+            },
+            line => Self { lines: count, errors: count_if(matches!(line, Event::Error(_))), ..Self::default() },
+        }
+    }
+}
+
+/// Returns the start of the chart whose last slice contains a time. Slices are aligned with the clock, so they do not shift.
+pub(crate) fn chart_start(now: Time) -> Time {
+    let into_slice = now.since(Time(0)).as_millis() % SLICE.as_millis();
+    now.before(Duration::from_millis(u64::try_from(into_slice).unwrap_or_default()) + SLICE * (SLICES - 1))
+}
+
+/// Iterates over the slices of the chart that begins at a time.
+pub(crate) fn slices(from: Time) -> impl Iterator<Item = Period> {
+    (0..SLICES)
+        .map(move |place| Period { from: from.after(SLICE * place), to: Time(from.after(SLICE * (place + 1)).0 - 1) })
+}
+
+impl Activity {
+    pub(crate) fn tally(&self, period: Period) -> Tally {
+        let mut sum = Tally::default();
+        for (event, counts) in &self.counts {
+            sum += Tally::of(*event, super::total(counts.within(period)));
+        }
+        sum
+    }
+}

@@ -1,0 +1,86 @@
+//! What the tasks of a stack have logged in the time of its activity chart. No verdict depends on these readings, so a diagnosis is
+//! the same whether or not anyone looks at the chart.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use super::World;
+use crate::swarm::{GroupKey, ServiceId};
+use crate::time::Time;
+use crate::timeline::activity::{Activity, ChartReading, LoggedError, Period, Tally, chart_start, slices};
+
+/// The most stacks whose readings are kept. The one that was read longest ago is dropped.
+const KEPT_STACKS: usize = 4;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct ChartLogs(HashMap<GroupKey, StackLogs>);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StackLogs {
+    pub read: Time,
+    pub services: HashMap<ServiceId, ChartedLog>,
+}
+
+/// The logs of one service. They are summed up when a reading arrives, so that a frame only has to draw them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ChartedLog {
+    pub tasks: BTreeMap<String, Activity>,
+    /// For each slice of the chart, what was logged, and how much of the slice was read.
+    pub slices: Vec<(Tally, Duration)>,
+    /// The latest series of each error.
+    pub errors: Vec<LoggedError>,
+    /// Set if the logs were too large to be read back to the start of the chart.
+    pub is_cut: bool,
+}
+
+impl ChartedLog {
+    fn sum_up(&mut self, now: Time) {
+        let from = chart_start(now);
+        self.tasks.retain(|_, task| task.end() >= Some(from));
+        for task in self.tasks.values_mut() {
+            // What came just before the chart shows whether an error began within it. The last line is where the next reading starts.
+            let oldest = chart_start(from).min(task.cursor().unwrap_or(from));
+            task.forget(Period::ending(Time(oldest.0 - 1), Duration::MAX));
+        }
+        let sum = Activity::sum(self.tasks.values());
+        let slice = |period| {
+            let mut tally = Tally::default();
+            self.tasks.values().for_each(|task| tally += task.tally(period));
+            (tally, sum.covered(period))
+        };
+        self.slices = slices(from).map(slice).collect();
+        self.errors = sum.errors(now);
+        for error in &mut self.errors {
+            error.count_silence(&sum, now);
+        }
+    }
+}
+
+impl World {
+    pub(super) fn take_chart_reading(&mut self, reading: ChartReading, now: Time) {
+        let ChartReading { query, tasks, cut } = reading;
+        let all = &mut self.chart_logs.0;
+        let mut stack = all.remove(&query.group).unwrap_or_default();
+        for (asked, read) in query.tasks.into_iter().zip(tasks) {
+            let log = stack.services.entry(asked.service.clone()).or_default();
+            log.is_cut |= cut.contains(&asked.service);
+            if let Ok(activity) = read {
+                log.tasks.entry(asked.task.id).or_default().add(activity);
+            }
+        }
+        stack.services.retain(|id, _| self.services.contains_key(id));
+        stack.services.values_mut().for_each(|log| log.sum_up(now));
+        stack.read = now;
+
+        if let Some((oldest, _)) =
+            all.iter().min_by_key(|(group, stack)| (stack.read, *group)).filter(|_| all.len() >= KEPT_STACKS)
+        {
+            all.remove(&oldest.clone());
+        }
+        all.insert(query.group, stack);
+    }
+
+    pub(crate) fn chart_logs(&self, group: &GroupKey) -> Option<&StackLogs> {
+        self.chart_logs.0.get(group)
+    }
+}

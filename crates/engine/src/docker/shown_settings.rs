@@ -1,0 +1,99 @@
+//! The settings of a service whose values cannot be secret, so that pinnace may show what a deploy made of them.
+
+use std::time::Duration;
+
+use pinnace_core::swarm::{CONSTRAINTS, CPU_LIMIT, MEMORY_LIMIT, SettingChange};
+use pinnace_core::text::sanitize::clean;
+use serde_json::Value;
+
+use super::amounts::AMOUNTS;
+
+/// The path of a setting, and its name within its part. Commands are missing, because their arguments may be passwords.
+const PLAIN: [(&str, &str); 11] = [
+    ("/TaskTemplate/Resources/Limits/Pids", "processes"),
+    ("/TaskTemplate/ContainerSpec/Healthcheck/Retries", "retries"),
+    ("/TaskTemplate/ContainerSpec/User", ""),
+    ("/TaskTemplate/ContainerSpec/Dir", ""),
+    ("/TaskTemplate/ContainerSpec/ReadOnly", ""),
+    ("/TaskTemplate/ContainerSpec/StopSignal", ""),
+    ("/TaskTemplate/RestartPolicy/Condition", "condition"),
+    ("/TaskTemplate/RestartPolicy/MaxAttempts", "attempts"),
+    ("/TaskTemplate/LogDriver/Name", ""),
+    ("/TaskTemplate/Placement/MaxReplicas", ""),
+    (CONSTRAINTS, ""),
+];
+
+/// The same for the settings in nanoseconds.
+const DURATIONS: [(&str, &str); 5] = [
+    ("/TaskTemplate/ContainerSpec/Healthcheck/Interval", "interval"),
+    ("/TaskTemplate/ContainerSpec/Healthcheck/Timeout", "timeout"),
+    ("/TaskTemplate/ContainerSpec/Healthcheck/StartPeriod", "start period"),
+    ("/TaskTemplate/ContainerSpec/StopGracePeriod", ""),
+    ("/TaskTemplate/RestartPolicy/Delay", "delay"),
+];
+
+/// Lists the names and values of the settings that the part of a spec at `path` sets.
+pub(super) fn of_part(path: &str, part: &Value) -> Vec<(&'static str, String)> {
+    let value = |setting: &str| part.pointer(setting.strip_prefix(path)?);
+    let number = |setting: &str| value(setting)?.as_u64().filter(|number| *number > 0);
+    let amounts = AMOUNTS.iter().filter_map(|amount| Some((amount.word, (amount.describe)(number(amount.path)?))));
+    let durations = DURATIONS
+        .into_iter()
+        .filter_map(|(setting, name)| Some((name, format!("{:?}", Duration::from_nanos(number(setting)?)))));
+    let plain = PLAIN.into_iter().filter_map(|(setting, name)| Some((name, text(value(setting)?)?)));
+    amounts.chain(durations).chain(plain).collect()
+}
+
+/// `None` for a value that means "not set".
+fn text(value: &Value) -> Option<String> {
+    let text = match value {
+        Value::String(text) => clean(text),
+        Value::Array(list) => list.iter().filter_map(text).collect::<Vec<_>>().join(" and "),
+        Value::Bool(true) => "on".to_owned(),
+        Value::Number(number) if number.as_u64() != Some(0) => number.to_string(),
+        _ => String::new(),
+    };
+    (!text.is_empty()).then_some(text)
+}
+
+pub(super) fn changes(path: &str, before: &Value, after: &Value) -> Vec<SettingChange> {
+    let sides = [of_part(path, before), of_part(path, after)];
+    SettingChange::between(
+        sides.each_ref().map(|side| side.iter().map(|(name, value)| (*name, value.as_str())).collect()),
+    )
+}
+
+pub(super) fn lowers_limit(path: &str, before: &Value, after: &Value) -> bool {
+    [MEMORY_LIMIT, CPU_LIMIT].into_iter().filter_map(|limit| limit.strip_prefix(path)).any(|limit| {
+        let amount =
+            |part: &Value| part.pointer(limit).and_then(Value::as_u64).filter(|amount| *amount > 0).unwrap_or(u64::MAX);
+        amount(after) < amount(before)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_values_that_cannot_be_secret_are_shown() {
+        let limit = |mib: u64| json!({"Limits": {"MemoryBytes": mib << 20}});
+        let check =
+            |password: &str, timeout: u64| json!({"Test": ["CMD", "ping", password], "Timeout": timeout * 1_000_000});
+        for (path, before, after, expected, is_lower) in [
+            ("/TaskTemplate/Resources", limit(256), limit(80), "memory: 256 MiB, 80 MiB", true),
+            ("/TaskTemplate/Resources", limit(0), limit(80), "memory: none, 80 MiB", true),
+            ("/TaskTemplate/Resources", limit(80), Value::Null, "memory: 80 MiB, none", false),
+            ("/TaskTemplate/ContainerSpec/Healthcheck", check("a", 5000), check("b", 500), "timeout: 5s, 500ms", false),
+            ("/TaskTemplate/ContainerSpec/User", json!("app"), json!("root"), ": app, root", false),
+            (CONSTRAINTS, json!([]), json!(["a==1", "b==2"]), ": none, a==1 and b==2", false),
+            ("/TaskTemplate/ContainerSpec/Args", json!(["a"]), json!(["b"]), "", false),
+        ] {
+            let found = changes(path, &before, &after);
+            let said: Vec<_> = found.iter().map(|it| format!("{}: {}, {}", it.setting, it.before, it.after)).collect();
+            assert_eq!((said.join("; ").as_str(), lowers_limit(path, &before, &after)), (expected, is_lower));
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! The activity chart of a stack as a screen, with all its events and the next step for each incident.
+
+use pinnace_core::diagnosis::ServiceReport;
+use pinnace_core::plan::Scope;
+use pinnace_core::report::chart::Chart;
+use pinnace_core::report::incidents::incidents;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
+use ratatui::Frame;
+use ratatui::layout::Margin;
+
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::selection::Selection;
+use crate::model::unavailable::Unavailable;
+use crate::motion;
+use crate::msg::Effect;
+use crate::screens::{ActionOutcome, Resolution, Screen, commands, resolve_common};
+use crate::widgets::line_builder::draw_lines;
+use crate::widgets::pane::{Pane, Title, labelled};
+use crate::widgets::{chart, frame};
+
+#[derive(Clone, Debug)]
+pub struct ActivityState {
+    pub cluster: ClusterId,
+    pub group: GroupKey,
+    /// The first line that is shown.
+    top: usize,
+}
+
+impl ActivityState {
+    pub fn new(cluster: ClusterId, group: GroupKey) -> Self {
+        Self { cluster, group, top: 0 }
+    }
+
+    fn page<'a>(&self, model: &'a Model) -> Pane<'a> {
+        let cluster = &model.clusters[self.cluster];
+        let world = &cluster.world;
+        let chart = Chart::of(world, &self.group, model.now);
+        let title = Title::new(format!("Activity of {}", chart.stack)).with_note(chart::headline(model, &chart));
+        let mut page = Pane::new(model, title);
+        chart::add_whole(&mut page, model, &chart);
+
+        let charted = chart.services.iter().filter_map(|row| world.service_named(&row.name));
+        let reports: Vec<_> = charted.map(|service| ServiceReport::of(world, &cluster.facts, service)).collect();
+        for incident in incidents(world, &reports) {
+            let head = incident.head;
+            let cause = std::iter::once(head).chain(incident.affected).find_map(ServiceReport::describe_cause);
+            let mut facts = labelled("cause", StyleRole::Text, cause);
+            let next = incident.next.map(|next| model.invocation(self.cluster).sentence(&next.to_string()));
+            facts.extend(labelled("next", StyleRole::Hint, next));
+            page.line(&[]);
+            page.paragraph(StyleRole::Title, clean(&head.service.name));
+            page.facts(&facts);
+        }
+        page
+    }
+}
+
+impl Screen for ActivityState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Activity
+    }
+
+    fn selection<'a>(&'a self, _: &'a Model) -> Selection<'a> {
+        Selection::new(self.cluster, Unavailable::NotHere).with_group(&self.group).with_scope(Scope::Group)
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::History => Ok(commands::open_history(model, selection)),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
+        let height = usize::from(Panes::without_pane(model.body()).table.height);
+        let positions = self.page(model).lines.len().saturating_sub(height) + 1;
+        let top = motion::moved(action, self.top.min(positions - 1), positions, height);
+        self.top = top.unwrap_or(self.top);
+        ActionOutcome::handled(top.is_some())
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
+        let (panes, page) = (Panes::without_pane(model.body()), self.page(model));
+        let top = self.top.min(page.lines.len().saturating_sub(usize::from(panes.table.height)));
+        frame::borders(frame, model, &panes, &page.title, &Title::default());
+        frame::scrollbar(frame, model, panes.table, top, page.lines.len());
+        draw_lines(frame, panes.table.inner(Margin::new(1, 0)), 0, &page.lines[top..]);
+    }
+
+    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
+        vec![Action::Logs, Action::Rollback, Action::History]
+    }
+
+    fn in_view(&self, model: &Model, _: ClusterId) -> Vec<ServiceId> {
+        model.clusters[self.cluster].world.member_ids(&self.group).iter().take(model.page()).cloned().collect()
+    }
+}

@@ -1,0 +1,128 @@
+//! Lays out `pinnace why STACK`: the activity chart, its events, and then one paragraph for each incident.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::diagnosis::circumstances::Circumstances;
+use pinnace_core::diagnosis::{NextStep, ServiceReport};
+use pinnace_core::report::chart::Chart;
+use pinnace_core::report::incidents::Incident;
+use pinnace_core::report::inspect::LineTone;
+use pinnace_core::report::summary::Status;
+use pinnace_core::swarm::member_of;
+use pinnace_core::text::name_list::join_names;
+use pinnace_core::world::World;
+use pinnace_tui::ascii;
+
+use super::diagnoses::{self, INDENT};
+use crate::cli::connect::session::{Session, offset};
+use crate::out::{Document, Stream, Text, Tone};
+
+/// The width of the chart in a pipe.
+const PIPE_WIDTH: usize = 100;
+/// The most events that are printed for people; JSON has all.
+const EVENTS: usize = 10;
+
+pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Chart) {
+    let medium = session.out.medium(Stream::Output);
+    let width = medium.columns.unwrap_or(PIPE_WIDTH).saturating_sub(INDENT);
+    let is_ascii = medium.is_ascii || session.config.settings.ascii;
+    let toned =
+        |tone: LineTone, text: &str| Tone::from(tone).of(if is_ascii { ascii::text(text) } else { text.to_owned() });
+    let indent = || Text::from(" ".repeat(INDENT));
+    let joined =
+        |line: &[(LineTone, String)]| line.iter().fold(Text::default(), |all, (tone, text)| all + toned(*tone, text));
+
+    let (tone, headline) = chart.headline(offset());
+    document.paragraph("", Tone::Strong.of(&chart.stack) + ": " + toned(tone, &headline));
+    document.gap();
+    for line in chart.grid(width, usize::MAX, offset()) {
+        document.paragraph(indent(), joined(&line));
+    }
+    document.paragraph(indent(), toned(LineTone::Quiet, &chart.legend(width)));
+    document.gap();
+    for event in chart.event_lines(EVENTS, offset()) {
+        let lead = indent() + joined(&event.lead);
+        let (text, place) = (toned(LineTone::Plain, &event.text), toned(LineTone::Quiet, &event.place));
+        // The two ends of a call are not torn apart.
+        if place.is_empty() {
+            document.paragraph(lead, text);
+        } else if medium.columns.is_none_or(|columns| lead.width() + text.width() + 2 + place.width() <= columns) {
+            document.paragraph(lead, text + "  " + place);
+        } else {
+            document.paragraph(lead.clone(), text);
+            document.paragraph(" ".repeat(lead.width()), place);
+        }
+    }
+    if chart.events.len() > EVENTS {
+        document.paragraph(
+            indent(),
+            Tone::Quiet.prose(format!("and {} more; `--json` has all", chart.events.len() - EVENTS)),
+        );
+    }
+}
+
+/// The paragraphs below a chart. They leave out what the chart shows, and give no hint twice.
+#[derive(Default)]
+pub(super) struct Paragraphs {
+    hinted: BTreeSet<String>,
+}
+
+impl Paragraphs {
+    /// `check` has the lines about the health check of the incident's head.
+    pub fn add(
+        &mut self,
+        document: &mut Document,
+        world: &World,
+        incident: &Incident<'_, '_>,
+        around: &Circumstances,
+        check: &[(&'static str, String)],
+    ) {
+        let ServiceReport { service, diagnosis, concerns, attribution, .. } = incident.head;
+        let is_down = world.state(&service.id).is_trouble();
+        let diagnosis = diagnosis.as_ref().filter(|_| is_down);
+        let mut lines = Vec::new();
+        // The events quote the main line of the error. Without an error, only the end of the log says anything.
+        lines.extend(
+            diagnosis
+                .filter(|found| !found.quotes_error || found.excerpt.len() > 1)
+                .map(|found| found.log_lines())
+                .unwrap_or_default(),
+        );
+        lines.extend_from_slice(check);
+        let unmarked = concerns.iter().filter(|concern| concern.kind.is_from_log() && attribution.error.is_none());
+        lines.extend(unmarked.map(|concern| ("log", format!("it {}", concern.text))));
+        lines.extend(around.lines_beside_chart());
+        lines.extend(diagnosis.map(|found| found.suspect_lines()).unwrap_or_default());
+        // Of a service that looks healthy, only its clients show why it is blamed.
+        if !is_down && attribution.error.is_none() {
+            lines.extend(
+                incident.affected.iter().find_map(|client| client.describe_cause()).map(|cause| ("cause", cause)),
+            );
+        }
+        for (label, reports) in [("same deploy", &incident.alike), ("affects", &incident.affected)] {
+            let names: Vec<String> = reports.iter().map(|report| member_of(report.service)).collect();
+            lines.extend((!names.is_empty()).then(|| (label, join_names(&names, usize::MAX))));
+        }
+        let hint = incident.next.as_ref().filter(|next| self.is_new(next));
+        if lines.is_empty() && hint.is_none() && diagnosis.is_none() {
+            return;
+        }
+
+        document.gap();
+        if diagnosis.is_some() {
+            diagnoses::add_headline(document, world, service, diagnosis);
+        } else {
+            let status = Status::of(world, service);
+            document.paragraph(
+                "",
+                Tone::Strong.of(&service.name) + ": " + diagnoses::tone(status.condition).of(status.word),
+            );
+        }
+        document.labelled(INDENT, &lines);
+        diagnoses::add_next(document, hint);
+    }
+
+    fn is_new(&mut self, next: &NextStep) -> bool {
+        self.hinted.insert(if next.command.is_some() { next.line() } else { next.text.clone() })
+    }
+}
