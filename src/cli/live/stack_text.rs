@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::circumstances::Circumstances;
-use pinnace_core::diagnosis::{NextStep, ServiceReport};
+use pinnace_core::diagnosis::{Diagnosis, NextStep, ServiceReport};
 use pinnace_core::report::chart::Chart;
 use pinnace_core::report::incidents::Incident;
 use pinnace_core::report::inspect::LineTone;
@@ -85,14 +85,14 @@ impl Paragraphs {
         lines.extend(
             diagnosis
                 .filter(|found| !found.quotes_error || found.excerpt.len() > 1)
-                .map(|found| found.log_lines())
+                .map(Diagnosis::log_lines)
                 .unwrap_or_default(),
         );
         lines.extend_from_slice(check);
         let unmarked = concerns.iter().filter(|concern| concern.kind.is_from_log() && attribution.error.is_none());
         lines.extend(unmarked.map(|concern| ("log", format!("it {}", concern.text))));
         lines.extend(around.lines_beside_chart());
-        lines.extend(diagnosis.map(|found| found.suspect_lines()).unwrap_or_default());
+        lines.extend(diagnosis.map(Diagnosis::suspect_lines).unwrap_or_default());
         // Of a service that looks healthy, only its clients show why it is blamed.
         if !is_down && attribution.error.is_none() {
             lines.extend(

@@ -66,15 +66,22 @@ def by_status(path: str) -> float:
 
 
 @contextlib.contextmanager
-def swarm(busy: int) -> Iterator[str]:
-    """Yields the socket of a lab with the services."""
+def empty_swarm() -> Iterator[str]:
+    """Yields the socket of a lab without services."""
     try:
         exports = dict(shlex.split(line)[1].split("=", 1) for line in lab("up").splitlines())
         with mock.patch.dict(os.environ, exports):
-            create_services(busy)
             yield os.environ["DOCKER_HOST"].removeprefix("unix://")
     finally:
         lab("down")
+
+
+@contextlib.contextmanager
+def swarm(busy: int) -> Iterator[str]:
+    """Yields the socket of a lab with the services."""
+    with empty_swarm() as path:
+        create_services(busy)
+        yield path
 
 
 def running_logs() -> list[object]:

@@ -31,7 +31,7 @@ impl<'a> FailingCall<'a> {
         Some(Self { from, server, spared: &running - &to, to })
     }
 
-    pub fn crosses_nodes(&self) -> bool {
+    pub(super) fn crosses_nodes(&self) -> bool {
         !self.to.is_empty() && self.from.is_disjoint(&self.to)
     }
 }
@@ -44,6 +44,15 @@ pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWor
     }
     let called: BTreeSet<_> = words.calls.values().flatten().map(|(id, _)| id).filter(|id| **id != client.id).collect();
     called.into_iter().filter_map(|id| world.services.get(id)).collect()
+}
+
+/// Finds the error in which a service keeps calling addresses that no task has. A proxy that has given up on all of its addresses logs
+/// mostly that, so this need not be the error that marks the service.
+pub(super) fn to_unused_addresses<'a>(world: &'a World, service: &'a Service) -> Option<&'a LoggedError> {
+    world.recurring_error(&service.id).filter(|marking| marking.words.topic.is_about_peer())?;
+    world.running_log(&service.id)?.errors.iter().find(|error| {
+        error.goes_on() && error.words.names_only_unused_addresses() && callees(world, service, &error.words).is_empty()
+    })
 }
 
 /// Splits the running tasks whose logs were read into those that logged an error and those that did not.

@@ -29,6 +29,7 @@ use crate::text::sanitize::{clean, cut};
 use crate::text::sentence::statement;
 use crate::time::{Time, age};
 use crate::timeline::Run;
+use crate::timeline::activity::chart_start;
 use crate::world::{ConnectionState, World};
 
 /// The time that a handover covers unless told otherwise: a shift.
@@ -353,9 +354,11 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: b
         services(world, only).filter(is_root).filter(|root| listed.iter().all(|other| other.id != root.id));
     listed.splice(..0, quiet_roots.collect::<Vec<_>>());
     let reports: Vec<_> = listed.into_iter().map(|service| ServiceReport::of(world, facts, service)).collect();
-    all.extend(
-        incidents(world, &reports).iter().map(|incident| describe_incident(world, facts, incident, period, quotes)),
-    );
+    let charted = charted_stacks(world, only);
+    all.extend(incidents(world, &reports).iter().map(|incident| {
+        let has_chart = charted.contains(&GroupKey::of(incident.head.service));
+        describe_incident(world, facts, incident, period, quotes, has_chart)
+    }));
     for service in services(world, only) {
         all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name)));
         let back = returned::of(world, &GroupKey::of(service), service);
@@ -373,6 +376,7 @@ fn describe_incident(
     incident: &Incident<'_, '_>,
     period: Period,
     quotes: bool,
+    has_chart: bool,
 ) -> String {
     let Incident { head, alike, affected, next } = incident;
     let names = |reports: &[&ServiceReport<'_>]| {
@@ -389,7 +393,10 @@ fn describe_incident(
     let error = [head].into_iter().chain(affected).find_map(|report| error_of(world, report));
     parts.extend(error.filter(|_| quotes).map(|error| format!("Error: {error}")));
     let around = Circumstances::of(world, facts, head.service, &head.attribution);
-    let events = around.events.iter().filter(|event| event.at >= period.since);
+    let events = around
+        .events
+        .iter()
+        .filter(|event| event.at >= period.since && !(has_chart && event.at >= chart_start(period.now)));
     let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
     // The facts about a service that runs are its concerns.
     parts.extend(around.places.iter().chain(around.facts.iter().filter(|_| head.fails())).cloned().chain(events));

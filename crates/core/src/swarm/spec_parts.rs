@@ -95,7 +95,7 @@ pub enum PartReference {
     /// The volume or the path on the host that is mounted.
     Source(String),
     /// The value of a limit or another setting that cannot be secret, in words.
-    Setting { of: &'static str, text: String },
+    Setting { of: String, text: String },
 }
 
 impl SpecPart {
@@ -214,7 +214,7 @@ impl PartDifference<'_> {
         SettingChange::between([self.from, self.to].map(|part| {
             let references = part.into_iter().flat_map(|part| &part.references);
             let settings = references.filter_map(|reference| match reference {
-                PartReference::Setting { of, text } => Some((*of, text.as_str())),
+                PartReference::Setting { of, text } => Some((of.as_str(), text.as_str())),
                 _ => None,
             });
             settings.collect()

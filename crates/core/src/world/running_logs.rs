@@ -133,6 +133,14 @@ impl RunningLog {
                 error.quiet = error.quiet.max(known.quiet + sum.covered(Period { from: self.read, to: now }));
             }
         }
+        // A rare path has no good requests to show that the revision worked at first. Paths that began to fail with it may have.
+        let later: Vec<LoggedError> =
+            errors.iter().filter(|error| ErrorOnset::of(error) == ErrorOnset::Unknown).cloned().collect();
+        errors.retain(|error| {
+            let includes =
+                |wider: &LoggedError| wider.count > error.count && wider.is_like(error) && wider.began_with(error);
+            ErrorOnset::of(error) != ErrorOnset::WithDeploy || !later.iter().any(includes)
+        });
         // A new error matters more than one that the service has always logged.
         errors.sort_by_key(|error| {
             (

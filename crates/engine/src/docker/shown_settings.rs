@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use pinnace_core::swarm::{CONSTRAINTS, CPU_LIMIT, MEMORY_LIMIT, SettingChange};
+use pinnace_core::text::passwords::without_passwords;
 use pinnace_core::text::sanitize::clean;
+use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::amounts::AMOUNTS;
 
-/// The path of a setting, and its name within its part. Commands are missing, because their arguments may be passwords.
+/// The path of a setting, and its name within its part. Of a command, only sizes and durations are shown.
 const PLAIN: [(&str, &str); 11] = [
     ("/TaskTemplate/Resources/Limits/Pids", "processes"),
     ("/TaskTemplate/ContainerSpec/Healthcheck/Retries", "retries"),
@@ -32,8 +34,11 @@ const DURATIONS: [(&str, &str); 5] = [
     ("/TaskTemplate/RestartPolicy/Delay", "delay"),
 ];
 
+const COMMANDS: [&str; 2] = ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"];
+const UNITS: [&str; 13] = ["k", "kb", "kib", "m", "mb", "mib", "g", "gb", "gib", "ms", "s", "min", "h"];
+
 /// Lists the names and values of the settings that the part of a spec at `path` sets.
-pub(super) fn of_part(path: &str, part: &Value) -> Vec<(&'static str, String)> {
+pub(super) fn of_part(path: &str, part: &Value) -> Vec<(String, String)> {
     let value = |setting: &str| part.pointer(setting.strip_prefix(path)?);
     let number = |setting: &str| value(setting)?.as_u64().filter(|number| *number > 0);
     let amounts = AMOUNTS.iter().filter_map(|amount| Some((amount.word, (amount.describe)(number(amount.path)?))));
@@ -41,7 +46,27 @@ pub(super) fn of_part(path: &str, part: &Value) -> Vec<(&'static str, String)> {
         .into_iter()
         .filter_map(|(setting, name)| Some((name, format!("{:?}", Duration::from_nanos(number(setting)?)))));
     let plain = PLAIN.into_iter().filter_map(|(setting, name)| Some((name, text(value(setting)?)?)));
-    amounts.chain(durations).chain(plain).collect()
+    let options = COMMANDS
+        .into_iter()
+        .filter_map(|setting| Vec::deserialize(value(setting)?).ok())
+        .flat_map(|words| sized_options(&words));
+    amounts.chain(durations).chain(plain).map(|(name, value)| (name.to_owned(), value)).chain(options).collect()
+}
+
+/// Finds options such as `--maxmemory 256mb` and `shared_buffers=128MB` in a command line. Any other argument may be a password.
+fn sized_options(command: &[String]) -> Vec<(String, String)> {
+    let line = without_passwords(command).join(" ");
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let apart = words.windows(2).map(|pair| (pair[0], pair[1])).filter(|(name, _)| name.starts_with("--"));
+    let all = apart.chain(words.iter().filter_map(|word| word.split_once('=')));
+    let is_name =
+        |name: &str| name.len() <= 40 && name.chars().all(|sign| sign.is_ascii_alphabetic() || "-_.".contains(sign));
+    let has_unit = |value: &str| {
+        let unit = value.trim_start_matches(|sign: char| sign.is_ascii_digit());
+        (1..=5).contains(&(value.len() - unit.len())) && UNITS.contains(&unit.to_lowercase().as_str())
+    };
+    let shown = all.filter(|(name, value)| is_name(name) && has_unit(value));
+    shown.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 /// `None` for a value that means "not set".
@@ -59,7 +84,7 @@ fn text(value: &Value) -> Option<String> {
 pub(super) fn changes(path: &str, before: &Value, after: &Value) -> Vec<SettingChange> {
     let sides = [of_part(path, before), of_part(path, after)];
     SettingChange::between(
-        sides.each_ref().map(|side| side.iter().map(|(name, value)| (*name, value.as_str())).collect()),
+        sides.each_ref().map(|side| side.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()),
     )
 }
 
@@ -82,6 +107,7 @@ mod tests {
         let limit = |mib: u64| json!({"Limits": {"MemoryBytes": mib << 20}});
         let check =
             |password: &str, timeout: u64| json!({"Test": ["CMD", "ping", password], "Timeout": timeout * 1_000_000});
+        let redis = |password: &str, limit: &str| json!(["--requirepass", password, "--maxmemory", limit]);
         for (path, before, after, expected, is_lower) in [
             ("/TaskTemplate/Resources", limit(256), limit(80), "memory: 256 MiB, 80 MiB", true),
             ("/TaskTemplate/Resources", limit(0), limit(80), "memory: none, 80 MiB", true),
@@ -90,6 +116,9 @@ mod tests {
             ("/TaskTemplate/ContainerSpec/User", json!("app"), json!("root"), ": app, root", false),
             (CONSTRAINTS, json!([]), json!(["a==1", "b==2"]), ": none, a==1 and b==2", false),
             ("/TaskTemplate/ContainerSpec/Args", json!(["a"]), json!(["b"]), "", false),
+            (COMMANDS[1], redis("1234", "256mb"), redis("5678", "512kb"), "--maxmemory: 256mb, 512kb", false),
+            (COMMANDS[1], redis("12m", "1g"), redis("34m", "1g"), "", false),
+            (COMMANDS[0], json!(["-c", "work_mem=4MB"]), json!(["-c", "work_mem=64kB"]), "work_mem: 4MB, 64kB", false),
         ] {
             let found = changes(path, &before, &after);
             let said: Vec<_> = found.iter().map(|it| format!("{}: {}, {}", it.setting, it.before, it.after)).collect();

@@ -454,7 +454,7 @@ mod tests {
         };
         FakeEngine::new(move |call| match &call.path {
             path if path.contains("/services?") => {
-                Reply::told(200, Value::from_iter((0..250).map(service)).to_string())
+                Reply::told(200, (0..250).map(service).collect::<Value>().to_string())
             }
             path if path.contains(r#"{"service":["#) && std::mem::take(&mut is_stuck) => Reply::Never,
             path if path.contains("/tasks?") => Reply::told(200, "[]"),

@@ -78,6 +78,7 @@ struct QueuedReads {
     histories: BTreeSet<ServiceId>,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Session<'a, F> {
     docker: &'a Docker,
     journal: &'a Journal,

@@ -68,7 +68,7 @@ async fn the_json_has_the_requests_of_replaced_tasks_and_both_ends_of_a_call() {
     assert_eq!((chart["services"][0]["name"].as_str(), slices.len()), (Some(API), 90));
     assert_eq!(
         slices[0],
-        json!({ "state": "read", "seconds": 10, "requests": 10, "refused": 0, "failed": 0, "lines": 0, "errors": 0 })
+        json!({ "state": "read", "seconds": 10, "requests": 10, "refused": 0, "failed": 0, "lines": 0, "errors": 0, "crashes": 0 })
     );
     let errors = events(&chart, "error");
     let of_api = errors.iter().find(|event| event["subjects"] == json!(["api"])).unwrap();
@@ -197,4 +197,44 @@ async fn the_rollback_of_a_stack_asks_before_it_undoes_a_cleared_deploy() {
     let operator = incident.swarm.at("node-1");
     assert!(operator.run(&["rollback", "shop"]).await.exit(3).has("other-cause"));
     operator.run(&["rollback", API, "--dry-run"]).await.exit(0);
+}
+
+/// Logs a line once a second, from so many seconds after the start of the test on.
+fn from(seconds: u64, name: &str, line: &str) -> String {
+    format!("SIM_LOGS_EVERY_{name}=1000@{}.. {line}", 3600 + seconds)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_that_only_passes_failed_requests_on_gets_no_hint() {
+    let bug = from(60, "BUG", "2026-01-01 10:00:00 ERROR KeyError: dimensions");
+    for (of_proxy, hints) in [(FAILED, 1), ("GET /search 500", 2)] {
+        let incident = shop(&[&logs(SERVED), &later(60, of_proxy)], &[&logs(SERVED), &later(60, FAILED), &bug]);
+        pass(150).await;
+        let said = why(&incident).await;
+        assert_eq!((said.matches("hint:").count(), said.contains("affects  proxy")), (hints, hints == 1), "{said}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_full_disk_is_blamed_on_the_server_that_reports_it() {
+    let full = later(60, "2026-01-01 10:00:00 ERROR could not extend file: No space left on device");
+    let incident = shop(&["API_URL=http://api:8080", &logs("INFO done"), &full], &[&logs("INFO done"), &full]);
+    pass(150).await;
+    let said = why(&incident).await;
+    assert!(said.contains("× api, proxy: could not extend") && said.contains("affects  proxy"), "{said}");
+    assert_eq!(said.matches("hint:").count(), 1, "{said}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rare_path_does_not_blame_a_deploy_that_served_the_other_paths() {
+    let mut incident = shop(&[&logs(SERVED)], &[&logs("GET /products 200"), &format!("SIM_LOGS_EVERY=10000 {SERVED}")]);
+    pass(300).await;
+    let (_, image) = incident.swarm.image("app:1.0.1");
+    let rare = [format!("SIM_LOGS_EVERY_A=10000@..35 {SERVED}"), format!("SIM_LOGS_EVERY_B=10000@35.. {FAILED}")];
+    let frequent = [logs("GET /products 200"), "SIM_LOGS_LATER=35 GET /products 500".to_owned()];
+    let variables = [rare, frequent].concat();
+    incident.edit_container(API, &json!({ "Image": image, "Env": variables }));
+    pass(120).await;
+    let said = why(&incident).await;
+    assert!(said.contains("shop_api: errors") && !said.contains("pinnace rollback"), "{said}");
 }

@@ -182,7 +182,9 @@ async fn a_restart_is_advised_once_an_unused_address_has_been_called_for_half_a_
             &tasks.iter().find(|task| task["ServiceID"] == docs).unwrap()["NetworksAttachments"][0]["Addresses"][0];
         let (subnet, _) = own.as_str().unwrap().rsplit_once('.').unwrap();
         let error = format!("1000@200.. 2026-01-01 10:00:00 ERROR connect EHOSTUNREACH {subnet}.199:8080");
-        incident.run_revision(&["1000@..200 INFO job done", &error], 200 + seconds).await;
+        // A proxy that has given up on its addresses mostly logs that.
+        let gave_up = "250@200.. 2026-01-01 10:00:00 ERROR no live upstreams while connecting to upstream";
+        incident.run_revision(&["1000@..200 INFO job done", &error, gave_up], 200 + seconds).await;
         let said = incident.why().await;
         assert!(said.has("has the address") && said.has("pinnace redeploy shop_docs") == is_advised, "{said:?}");
     }

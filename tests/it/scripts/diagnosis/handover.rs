@@ -87,11 +87,11 @@ async fn the_report_has_what_the_next_one_must_know() {
     let text = run("report", 0).await.out;
     assert!(text.contains("## Rolled back") && text.contains("`“@all”`") && !text.contains("## Log"), "{text}");
     says(&run("report shop_two --logs", 0).await, "## Log of shop_two");
-    // Another service is named only among the facts around its trouble.
+    // Another service is named only in the chart of the stack.
     let alone = run("report shop_two --json", 0).await.json();
-    let sections =
-        ["wrong", "changed", "rolled_back", "open"].map(|section| alone[section].to_string().contains("files"));
-    assert_eq!(sections, [true, false, false, false], "{alone:#}");
+    let sections = ["charts", "wrong", "changed", "rolled_back", "open"]
+        .map(|section| alone[section].to_string().contains("files"));
+    assert_eq!(sections, [true, false, false, false, false], "{alone:#}");
     tokio::time::sleep(std::time::Duration::from_secs(600)).await;
     assert!(!run("report --since 1m", 0).await.out.contains("crashes"));
 

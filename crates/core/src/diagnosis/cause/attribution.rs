@@ -49,6 +49,12 @@ impl<'a> Attribution<'a> {
         if let Cause::Service(used) = self.cause()? { Some(used.name) } else { None }
     }
 
+    /// Returns whether a service with this name is among the causes, even if that service does not exist.
+    pub(crate) fn suspects_server(&self, name: &str) -> bool {
+        let is_it = |suspect: &Suspect<'_>| matches!(&suspect.cause, Cause::Service(used) if used.name == name);
+        self.suspects.iter().any(|suspect| suspect.holds() && is_it(suspect))
+    }
+
     pub(crate) fn blamed_job(&self) -> Option<&'a Service> {
         if let Cause::Job(job) = self.cause()? { Some(job) } else { None }
     }

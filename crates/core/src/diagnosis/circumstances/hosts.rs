@@ -2,9 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use crate::diagnosis::NEIGHBOURS;
 use crate::diagnosis::calls::{FailingCall, callees, listed};
 use crate::diagnosis::cause::Trouble;
+use crate::diagnosis::{Attribution, NEIGHBOURS};
 use crate::swarm::host_names::HostName;
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::{HealthState, Service, Task};
@@ -30,15 +30,15 @@ pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks:
     facts.iter().map(|fact| clean(fact)).collect()
 }
 
-/// Lists the facts about the names and addresses in an error that belong to no service. `blamed` is a name that the cause explains.
-pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blamed: Option<&str>) -> Vec<String> {
+/// Lists the facts about the names and addresses in an error that belong to no service, unless a suspect explains them.
+pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blamed: &Attribution<'_>) -> Vec<String> {
     let mut facts: Vec<String> =
         words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
     // A proxy's error also names the site that its visitor asked for.
     let names_service = !words.owners.is_empty() || !callees(world, client, words).is_empty();
     facts.extend(world.unknown_hosts(client, words).into_iter().filter_map(|host| match host {
         UnknownHost::Outside(name) if !names_service => Some(format!("{name} is outside the swarm")),
-        UnknownHost::Missing(name) if Some(name) != blamed => {
+        UnknownHost::Missing(name) if !blamed.suspects_server(name) => {
             Some(format!("no service answers to {name} in its networks"))
         }
         _ => None,
@@ -72,7 +72,7 @@ fn describe_server(
     call: Option<&FailingCall<'_>>,
 ) -> Option<String> {
     let nodes = |service: &Service| {
-        world.host_names(&Vec::from_iter(world.tasks(&service.id).iter().filter(|task| task.is_up())))
+        world.host_names(&world.tasks(&service.id).iter().filter(|task| task.is_up()).collect::<Vec<_>>())
     };
     let (name, health) = (&server.name, world.health(&server.id)?);
     let mut fact = match call.filter(|call| !call.from.is_empty()) {

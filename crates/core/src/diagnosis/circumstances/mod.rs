@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::calls::{callees, tasks_by_error};
+use super::calls::{callees, tasks_by_error, to_unused_addresses};
 use super::cause::{Trouble, may_be_behind};
 use super::concerns::{self, describe_move};
 use super::log_facts::{describe_evidence, describe_log};
@@ -68,7 +68,8 @@ impl Circumstances {
             named = callees(world, service, words);
             hosts = hosts::servers(world, service, words, &tasks);
             server_facts = hosts.len();
-            hosts.extend(hosts::strangers(world, service, words, blamed.blamed_server()));
+            let words = to_unused_addresses(world, service).map_or(words, |stale| &stale.words);
+            hosts.extend(hosts::strangers(world, service, words, blamed));
         }
         let mut own = Vec::new();
         if let Some(trouble) = &trouble {

@@ -142,17 +142,21 @@ pub(super) fn of_stack<'a>(
     events
 }
 
-/// One deploy often makes the same change to several services.
-fn add_once(events: &mut Vec<ChartEvent>, event: ChartEvent) {
+/// One deploy often makes the same change to several services, and one failed request is logged by every service on its way.
+pub(super) fn add_once(events: &mut Vec<ChartEvent>, event: ChartEvent) {
     let is_same = |known: &&mut ChartEvent| {
-        (known.kind, &known.text) == (event.kind, &event.text)
-            && event.at.since(known.at) <= CERTAIN_DEPLOY
+        (known.kind, &known.text, &known.quote, known.is_over) == (event.kind, &event.text, &event.quote, event.is_over)
+            && event.kind != ChartEventKind::Crash
+            && (&known.call, &event.call) == (&None, &None)
+            && event.at.since(known.at).max(known.at.since(event.at)) <= CERTAIN_DEPLOY
             && !known.subjects.contains(&event.subjects[0])
     };
-    match events.iter_mut().rev().find(is_same) {
-        Some(known) => known.subjects.extend(event.subjects),
-        None => events.push(event),
-    }
+    let Some(known) = events.iter_mut().rev().find(is_same) else { return events.push(event) };
+    known.at = known.at.min(event.at);
+    known.subjects.extend(event.subjects);
+    known.nodes.extend(event.nodes);
+    known.nodes.sort();
+    known.nodes.dedup();
 }
 
 fn of_recent(event: &RecentEvent<'_>, group: &GroupKey) -> ChartEvent {
@@ -251,7 +255,13 @@ fn telling_errors<'a>(
 
     let mut chosen = Vec::from_iter(marking);
     for error in others {
-        if chosen.len() < ERRORS && !chosen.iter().any(|known| known.is_like(error) || error.explains(known)) {
+        // What began and ended with an error that says why adds little.
+        let comes_with = |known: &LoggedError| {
+            let says_why = known.requests.is_none() || known.explained.is_some();
+            says_why && known.is_beginning && known.began_with(error) && known.goes_on() == error.goes_on()
+        };
+        let repeats = |known: &&LoggedError| known.is_like(error) || error.explains(known) || comes_with(known);
+        if chosen.len() < ERRORS && !chosen.iter().any(repeats) {
             chosen.push(error);
         }
     }

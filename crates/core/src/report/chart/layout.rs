@@ -19,7 +19,7 @@ const LAST_MINUTE: usize = 7;
 const SHORTEST_NAME: usize = 10;
 const SUMMARY_WIDTHS: [usize; 2] = [15, 24];
 /// The most characters of an error that are quoted.
-const LONGEST_QUOTE: usize = 140;
+const LONGEST_QUOTE: usize = 160;
 
 pub type ChartLine = Vec<(LineTone, String)>;
 
@@ -106,7 +106,7 @@ impl Chart {
             .into_iter()
             .filter(|(sign, _)| signs.contains(sign))
             .map(|(sign, meaning)| format!("{sign} {meaning}"));
-        let bars = signs.iter().any(|sign| BARS.contains(sign)).then(|| "▂▅ requests or lines".to_owned());
+        let bars = signs.iter().any(|sign| BARS.contains(sign)).then(|| "▂▅ activity".to_owned());
         bars.into_iter().chain(used).collect::<Vec<_>>().join("  ")
     }
 
@@ -201,6 +201,7 @@ impl Chart {
         let mut cells: Vec<_> = sums
             .iter()
             .map(|sum| match sum.state {
+                _ if sum.crashes > 0 => (LineTone::Bad, '↻'),
                 SliceState::NoTask => (LineTone::Quiet, ' '),
                 SliceState::Unread => (LineTone::Quiet, if self.is_read { '?' } else { ' ' }),
                 SliceState::Read if sum.fails_mostly() => (LineTone::Bad, '×'),
@@ -241,7 +242,8 @@ impl Chart {
         match last_request {
             _ if !row.is_up => (if row.is_failing { bad } else { LineTone::Quiet }, both(row.state.clone())),
             _ if failed > 0 => {
-                (bad, [format!("{failed} of {requests} fail"), format!("{failed} of {requests} requests fail")])
+                let verb = if row.is_failing { "fail" } else { "failed" };
+                (bad, [format!("{failed} of {requests} {verb}"), format!("{failed} of {requests} requests {verb}")])
             }
             _ if 2 * refused > requests => {
                 (LineTone::Warn, [format!("{refused} of {requests} 4xx"), format!("{refused} of {requests} get a 4xx")])
@@ -258,7 +260,7 @@ impl Chart {
                 let since = minute(self.from.after(SLICE * end), offset);
                 (LineTone::Plain, ["no requests".to_owned(), format!("no requests since {since}")])
             }
-            None if lines > 0 => (LineTone::Plain, both(counted(lines, "line"))),
+            None if lines > 0 => (LineTone::Plain, both(counted(lines, "log line"))),
             None => (LineTone::Quiet, both("quiet".to_owned())),
         }
     }
@@ -279,10 +281,7 @@ impl ChartEvent {
 
     /// Returns whether its sign also appears in the rows of its services.
     fn is_mark(&self) -> bool {
-        matches!(
-            self.kind,
-            ChartEventKind::Change | ChartEventKind::Job | ChartEventKind::Restart | ChartEventKind::Crash
-        )
+        matches!(self.kind, ChartEventKind::Change | ChartEventKind::Job | ChartEventKind::Restart)
     }
 
     fn sign(&self) -> (LineTone, char) {
@@ -305,8 +304,8 @@ impl ChartEvent {
         let (tone, sign) = self.sign();
         let mut lead = vec![(LineTone::Quiet, format!("{time}  ")), (tone, format!("{sign} "))];
         let mut text = match (&self.quote, self.kind) {
-            (Some(quote), ChartEventKind::Error) => cut(quote, LONGEST_QUOTE),
-            (Some(quote), _) => format!("{}, after {}", self.text, cut(quote, LONGEST_QUOTE)),
+            (Some(quote), ChartEventKind::Error) => shortened(quote),
+            (Some(quote), _) => format!("{}, after {}", self.text, shortened(quote)),
             (None, _) => self.text.clone(),
         };
         match &self.subjects[..] {
@@ -330,6 +329,16 @@ fn minute(at: Time, offset: i32) -> String {
 
 fn padded(text: &str, cells: usize) -> String {
     format!("{text}{}", " ".repeat(cells.saturating_sub(text.width())))
+}
+
+/// Leaves out the words in the middle of a long error, because the reason usually comes last.
+fn shortened(quote: &str) -> String {
+    let short = cut(quote, LONGEST_QUOTE);
+    let halves = short.split_once('…').filter(|_| short != quote);
+    match halves.and_then(|(head, tail)| Some((head.rsplit_once(' ')?.0, tail.split_once(' ')?.1))) {
+        Some((head, tail)) => format!("{head} … {tail}"),
+        None => short,
+    }
 }
 
 /// Cuts a text in its middle, because long names often differ only at their ends.
@@ -379,6 +388,7 @@ mod tests {
             (ChartSlice::default(), ' '),
             (ChartSlice { state: SliceState::Unread, ..ChartSlice::default() }, '?'),
             (read, '·'),
+            (ChartSlice { crashes: 1, ..ChartSlice::default() }, '↻'),
             (ChartSlice { lines: 3, ..read }, '▅'),
             (ChartSlice { requests: 10, refused: 10, ..read }, '▅'),
             (ChartSlice { requests: 10, failed: 4, ..read }, '!'),

@@ -48,7 +48,9 @@ impl Chart {
         let mut services = Vec::new();
         for service in charted {
             let log = logs.and_then(|logs| logs.services.get(&service.id));
-            events.extend(events::failures(world, service, log, from));
+            for event in events::failures(world, service, log, from) {
+                events::add_once(&mut events, event);
+            }
             services.push(ChartRow::of(world, service, log, from, until));
         }
         events.sort_by_key(|event| (event.at, event.kind));
@@ -58,7 +60,7 @@ impl Chart {
             until,
             slice_seconds: SLICE.as_secs(),
             services,
-            left_out: left_out.into_iter().map(|service| rows::short_name(service)).collect(),
+            left_out: left_out.into_iter().map(rows::short_name).collect(),
             events,
             is_read: logs.is_some(),
         }

@@ -46,6 +46,8 @@ pub struct ChartSlice {
     /// The other lines, including errors.
     pub lines: usize,
     pub errors: usize,
+    /// The tasks that failed.
+    pub crashes: usize,
 }
 
 /// In a bar of several slices, the greatest state counts.
@@ -69,6 +71,7 @@ impl ChartSlice {
             failed: sum.failed + slice.failed,
             lines: sum.lines + slice.lines,
             errors: sum.errors + slice.errors,
+            crashes: sum.crashes + slice.crashes,
         })
     }
 }
@@ -76,6 +79,8 @@ impl ChartSlice {
 impl ChartRow {
     pub(super) fn of(world: &World, service: &Service, log: Option<&ChartedLog>, from: Time, until: Time) -> Self {
         let lives = lives(world, service, until);
+        let runs = world.timeline(service).runs;
+        let crashes: Vec<Time> = runs.iter().filter(|run| run.has_failed()).filter_map(|run| run.task.since).collect();
         let slice = |(place, period): (usize, Period)| {
             let (tally, read) = log.and_then(|log| log.slices.get(place)).copied().unwrap_or_default();
             let Tally { requests, refused, failed, lines, errors } = tally;
@@ -94,6 +99,7 @@ impl ChartRow {
                 failed,
                 lines,
                 errors,
+                crashes: crashes.iter().filter(|at| (period.from..period.to).contains(at)).count(),
             }
         };
 

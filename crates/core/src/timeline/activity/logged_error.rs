@@ -10,8 +10,8 @@ use super::{Activity, Answer, Event, Period, Requests, Route, SPAN, Stretch};
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::time::{Time, span};
 use crate::timeline::limits::{
-    CLOCK_ERROR, END_OF_SERIES, EXPECTED, LONGEST_INTERVAL, OUTNUMBERED, RECURRING, SETTLED, SHORTEST_PAUSE,
-    SMALL_SHARE,
+    CLOCK_ERROR, END_OF_SERIES, EXPECTED, LONGEST_INTERVAL, OUTNUMBERED, RECURRING, SAME_ONSET, SETTLED,
+    SHORTEST_PAUSE, SMALL_SHARE,
 };
 
 /// The most kinds of errors, kinds of warnings, and failing routes that are judged one by one. Each has so many.
@@ -116,6 +116,13 @@ impl LoggedError {
             (ErrorSign::Requests(own), ErrorSign::Requests(others)) => !own.is_disjoint(others),
             (own, others) => own == others,
         }
+    }
+
+    /// Returns whether both began at about the same time. Of an error whose beginning was not read, only the oldest line is known.
+    pub(crate) fn began_with(&self, other: &Self) -> bool {
+        let began_by =
+            |first: &Self, second: &Self| !first.is_beginning || first.oldest <= second.oldest.after(SAME_ONSET);
+        began_by(self, other) && began_by(other, self)
     }
 
     /// Returns whether this error is the line that explains the failed requests of another one.

@@ -71,7 +71,7 @@ impl Activity {
         let origins = lasting.filter_map(|error| match ErrorOnset::of(error) {
             ErrorOnset::WithDeploy => Some(Origin::ItsDeploy),
             ErrorOnset::Older => Some(Origin::Earlier),
-            _ => None,
+            ErrorOnset::Unknown => None,
         });
         origins.min()
     }

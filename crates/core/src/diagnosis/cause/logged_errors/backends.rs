@@ -12,6 +12,7 @@ use crate::diagnosis::cause::suspect::{Cause, Suspect};
 use crate::diagnosis::cause::used_service::{Event, UsedService};
 use crate::history::last_deploy;
 use crate::reference::ImageRef;
+use crate::swarm::postmortem::Topic;
 use crate::swarm::{GroupKey, Service};
 use crate::timeline::activity::{ErrorOnset, LoggedError};
 use crate::timeline::limits::{CLIENT_FOLLOWS, SAME_ONSET, SLACK};
@@ -81,21 +82,22 @@ pub(super) fn last_failing<'a>(world: &'a World, client: &'a Service) -> Option<
 fn failing_backend<'a>(world: &'a World, client: &'a Service) -> Option<&'a Service> {
     let error = world.recurring_error(&client.id)?;
     let is_proxy = is_passed_on(world, client, error);
-    let mut called = callees(world, client, &error.words);
-    if called.is_empty() && is_proxy {
-        called = may_be_behind(world, client);
-        called.retain(|other| world.recurring_error(&other.id).is_some_and(|own| !is_passed_on(world, other, own)));
-    } else if called.is_empty() && error.words.topic.is_about_peer() && error.words.addresses.is_empty() {
-        called.extend(world.used_by(client));
-    }
-
-    // Of an error whose beginning was not read, only the oldest line is known.
-    let began_by = |first: &LoggedError, second: &LoggedError| {
-        !first.is_beginning || first.oldest <= second.oldest.after(SAME_ONSET)
-    };
     let is_new = |error: &LoggedError| ErrorOnset::of(error) == ErrorOnset::WithDeploy;
+    let named = callees(world, client, &error.words);
+    let has_no_reason = error.requests.is_some() && error.explained.is_none();
+    let may_call = |backend: &Service, own: &LoggedError| match error.words.topic {
+        _ if !named.is_empty() => true,
+        _ if is_proxy => !is_passed_on(world, backend, own),
+        // The same requests fail in both services, and only the backend says why.
+        _ if has_no_reason && !is_new(error) && own.is_like(error) && own.explained.is_some() => true,
+        _ if !error.words.addresses.is_empty() || world.used_by(client).all(|used| used.id != backend.id) => false,
+        Topic::Disk => own.words.topic == Topic::Disk,
+        topic => topic.is_about_peer(),
+    };
+
+    let called = if named.is_empty() { may_be_behind(world, client) } else { named.clone() };
     let failing = called.into_iter().filter_map(|backend| Some((backend, world.recurring_error(&backend.id)?)));
-    let together = failing.filter(|(_, own)| began_by(own, error) && began_by(error, own));
+    let together = failing.filter(|(backend, own)| own.began_with(error) && may_call(backend, own));
     // A bad release can make its database log errors, for example by using up the connections.
     let (backend, _) =
         together.filter(|(_, own)| is_proxy || is_new(own) || !is_new(error)).min_by_key(|(_, own)| !is_new(own))?;

@@ -11,7 +11,7 @@ use super::Attribution;
 use super::rules::logged_error::ErrorFacts;
 use super::suspect::{Cause, Link, Objection};
 use super::used_service::{Event, UsedService};
-use crate::diagnosis::calls::{FailingCall, callees, listed, tasks_by_error};
+use crate::diagnosis::calls::{FailingCall, callees, listed, tasks_by_error, to_unused_addresses};
 use crate::diagnosis::remedy::{advice, step};
 use crate::diagnosis::{NEIGHBOURS, NextStep, Remedy};
 use crate::history::{Deploy, Past};
@@ -117,8 +117,17 @@ fn may_be_elsewhere(world: &World, service: &Service, error: &LoggedError) -> bo
         named.is_empty() && matches!(error.words.topic, Topic::Timeout | Topic::Connection | Topic::Password);
     matches!(error.words.topic, Topic::Disk | Topic::Machine)
         || is_about_unknown_host
+        || is_about_route(world, service, error)
         || backends::is_passed_on(world, service, error)
         || named.iter().any(|server| backends::is_in_doubt(world, service, server, error))
+}
+
+/// Returns whether calls to another node get no answer from some nodes, while the same revision makes them without errors from others.
+fn is_about_route(world: &World, service: &Service, error: &LoggedError) -> bool {
+    let [failing, working] = tasks_by_error(world, service, error);
+    error.words.is_unreachable
+        && working.iter().any(|task| failing.iter().all(|other| other.node != task.node))
+        && FailingCall::of(world, service, &error.words, &failing).is_some_and(|call| call.crosses_nodes())
 }
 
 /// Services often fail for each other while they are being replaced. Such errors can look current until their paths are requested again.
@@ -134,8 +143,7 @@ fn ended_in_rollout(world: &World, service: &Service, error: &LoggedError) -> bo
 fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remedy {
     let (words, name) = (&error.words, service.name.clone());
     // A proxy that follows the swarm stops calling a replaced task by itself, after a few seconds.
-    let is_stale = words.names_only_unused_addresses() && callees(world, service, words).is_empty();
-    if is_stale && error.last.since(error.oldest) >= USUAL_START {
+    if to_unused_addresses(world, service).is_some_and(|stale| stale.last.since(stale.oldest) >= USUAL_START) {
         return step(
             format!("restart {name}, so that it looks the address up again"),
             Command::Redeploy(name, Vec::new()),

@@ -36,7 +36,7 @@ impl Attribution<'_> {
             (Cause::Deploy(deploy), None) => {
                 let reason = match suspect.link? {
                     Link::Inherited => "The errors began with that deploy, and no later one has ended them.",
-                    _ => "The errors began with the first work of the new tasks.",
+                    _ => "The new tasks have had these errors from their start.",
                 };
                 format!("likely: its own deploy{}. {reason}", deploy.describe(", which changed its"))
             }
