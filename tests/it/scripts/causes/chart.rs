@@ -164,7 +164,7 @@ async fn a_log_that_is_too_large_is_cut_at_its_start_and_the_chart_says_so() {
     let requests: u64 =
         proxy["slices"].as_array().unwrap().iter().map(|slice| slice["requests"].as_u64().unwrap()).sum();
     assert!((30_000..=40_000).contains(&requests), "{requests}");
-    assert!(why(&incident).await.contains("? not read: too many lines"));
+    assert!(why(&incident).await.contains("? unread: too many lines"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -237,4 +237,18 @@ async fn a_rare_path_does_not_blame_a_deploy_that_served_the_other_paths() {
     pass(120).await;
     let said = why(&incident).await;
     assert!(said.contains("shop_api: errors") && !said.contains("pinnace rollback"), "{said}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_start_of_a_later_deploy_is_not_called_the_end_of_a_crash() {
+    let mut incident = Incident::of(SHOP);
+    incident.deploy("shop_docs", CRASHING);
+    pass(8).await;
+    incident.deploy("shop_docs", GOOD);
+    pass(120).await;
+    assert_eq!(events(&chart(&incident).await, "recovery").len(), 1);
+    incident.deploy("shop_docs", "1.0.0");
+    pass(120).await;
+    let chart = chart(&incident).await;
+    assert_eq!([events(&chart, "crash").len(), events(&chart, "recovery").len()], [1, 0], "{chart}");
 }

@@ -88,7 +88,8 @@ impl Circumstances {
             }
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
-        let places = trouble.as_ref().and_then(places).or_else(|| error_places(world, service, recurring?));
+        let crashed_on = trouble.as_ref().filter(|_| blamed.error.is_none()).and_then(places);
+        let places = crashed_on.or_else(|| error_places(world, service, recurring?));
         Self {
             recurring_error: recurring.map(LoggedError::describe),
             error_evidence: describe_evidence(world, service),

@@ -146,7 +146,6 @@ pub(super) fn of_stack<'a>(
 pub(super) fn add_once(events: &mut Vec<ChartEvent>, event: ChartEvent) {
     let is_same = |known: &&mut ChartEvent| {
         (known.kind, &known.text, &known.quote, known.is_over) == (event.kind, &event.text, &event.quote, event.is_over)
-            && event.kind != ChartEventKind::Crash
             && (&known.call, &event.call) == (&None, &None)
             && event.at.since(known.at).max(known.at.since(event.at)) <= CERTAIN_DEPLOY
             && !known.subjects.contains(&event.subjects[0])
@@ -282,16 +281,16 @@ fn crashes<'a>(world: &'a World, service: &'a Service, from: Time) -> Vec<ChartE
     let text = format!("{} failed: {}", counted(failed.len(), "task"), end.trim_start_matches("task: "));
     let began = health.since.filter(|_| health.state.is_trouble()).into_iter().chain(first.since).min().unwrap_or(from);
     let is_up = health.state == HealthState::Ok && !health.is_up_again() && health.workload == Workload::Server;
-    let back = world
-        .running_tasks(&service.id)
-        .filter_map(|task| task.since)
-        .max()
-        .filter(|at| is_up && Some(*at) >= last.since);
+    // Docker does not keep when a task started that has been replaced since.
+    let was_replaced =
+        timeline.runs.iter().any(|run| run.has_lasted && run.task.state.is_over() && run.task.created > last.created);
+    let started = world.running_tasks(&service.id).filter_map(|task| task.since).max();
+    let back = started.filter(|at| is_up && !was_replaced && Some(*at) >= last.since);
     let crash = ChartEvent {
         or_earlier: health.state.is_trouble() && health.since_or_earlier,
         is_over: !health.state.is_trouble() && !health.is_up_again(),
         ..ChartEvent::new(began, ChartEventKind::Crash, short_name(service), &text)
     };
-    let recovery = back.map(|at| ChartEvent::new(at, ChartEventKind::Recovery, short_name(service), "runs again"));
+    let recovery = back.map(|at| ChartEvent::new(at, ChartEventKind::Recovery, short_name(service), "running again"));
     [crash.with_error(world, service, crash_error(world, service), &failed)].into_iter().chain(recovery).collect()
 }

@@ -99,14 +99,14 @@ impl Chart {
         let signs: Vec<char> =
             self.services.iter().flat_map(|row| self.cells(row, bar)).map(|(_, sign)| sign).collect();
         let is_cut = self.services.iter().any(|row| row.is_cut);
-        let unread = if is_cut { "not read: too many lines" } else { "not read" };
+        let unread = if is_cut { "unread: too many lines" } else { "unread" };
         let meanings =
             [('×', "most fail"), ('!', "some fail"), ('▲', "change"), ('↻', "restart"), ('·', "quiet"), ('?', unread)];
         let used = meanings
             .into_iter()
             .filter(|(sign, _)| signs.contains(sign))
             .map(|(sign, meaning)| format!("{sign} {meaning}"));
-        let bars = signs.iter().any(|sign| BARS.contains(sign)).then(|| "▂▅ activity".to_owned());
+        let bars = signs.iter().any(|sign| BARS.contains(sign)).then(|| "▂▅ traffic".to_owned());
         bars.into_iter().chain(used).collect::<Vec<_>>().join("  ")
     }
 
@@ -119,7 +119,7 @@ impl Chart {
 
         let single = events.iter().filter(|(_, event)| event.subjects.len() == 1);
         let name_width = single.map(|(_, event)| event.subjects[0].width()).max().unwrap_or(0).min(2 * SHORTEST_NAME);
-        events.into_iter().map(|(_, event)| event.line(name_width, offset)).collect()
+        events.into_iter().map(|(_, event)| event.line(name_width, self.until, offset)).collect()
     }
 
     /// Chooses the finest bars that leave room for the rest. Names are cut before the bars get coarser than half a minute.
@@ -295,11 +295,12 @@ impl ChartEvent {
         }
     }
 
-    fn line(&self, name_width: usize, offset: i32) -> EventLine {
-        let time = if self.or_earlier {
-            format!("by {}", minute(self.at.after(Duration::from_secs(59)), offset))
-        } else {
-            self.at.clock(offset)
+    fn line(&self, name_width: usize, now: Time, offset: i32) -> EventLine {
+        let next_minute = self.at.after(Duration::from_secs(59));
+        let time = match self.or_earlier {
+            false => self.at.clock(offset),
+            true if next_minute > now && minute(next_minute, offset) != minute(now, offset) => "by now  ".to_owned(),
+            true => format!("by {}", minute(next_minute, offset)),
         };
         let (tone, sign) = self.sign();
         let mut lead = vec![(LineTone::Quiet, format!("{time}  ")), (tone, format!("{sign} "))];
