@@ -165,6 +165,20 @@ async fn the_old_tasks_last_three_minutes_are_compared() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn five_good_requests_of_the_old_tasks_count_however_shortly_before_the_deploy_they_came() {
+    for milliseconds in [0, 250, 500, 750] {
+        for (requests, is_blamed) in [(4, false), (5, true)] {
+            let mut incident = Incident::of(SHOP);
+            tokio::time::sleep(Duration::from_millis(milliseconds)).await;
+            incident.run_revision(&[ORDERS], requests).await;
+            incident.run_revision(&[FAILED_ORDERS], 30).await;
+            let said = incident.why().await;
+            assert_eq!(said.has("pinnace rollback"), is_blamed, "{milliseconds} ms: {said:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_earlier_deploy_is_blamed_if_it_was_replaced_within_an_hour() {
     for (seconds, origin) in [(3500, "since an earlier deploy"), (3700, "older than its deploy")] {
         has_origin(&[(&[ORDERS], 200), (&[FAILED_ORDERS], seconds), (&[FAILED_ORDERS], 30)], origin).await;

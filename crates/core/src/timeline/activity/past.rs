@@ -114,8 +114,6 @@ impl Activity {
 
     /// Sums up the span before a time. If that is too quiet to prove anything, all that was read before it counts.
     fn baseline_of(&self, error: &LoggedError, end: Time) -> Stretch {
-        // A second that began before the end may have errors from after it.
-        let before = Period::before(start_of_second(end));
         let sum_up = |period: Period| {
             let mut stretch = self.stretch(error, period);
             // The access log may be all that is new.
@@ -124,6 +122,9 @@ impl Activity {
             }
             stretch
         };
+        // Errors in the last second may be from after the end. Good requests count either way.
+        let last_second = Period { from: start_of_second(end), to: end };
+        let before = Period::before(if sum_up(last_second).errors == 0 { end } else { last_second.from });
         let span = sum_up(Period { from: end.before(SPAN), ..before });
         let stretch = if span.errors > 0 || error.would_show(span) { span } else { sum_up(before) };
         if self.was_only_at_start(error, before) {
