@@ -151,7 +151,7 @@ async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
     let (_swarm, operator) = deployed(&logging("1", "ERROR mail 17 bounced")).await;
     assert!(!deploy(&operator, &logging("2", "ERROR mail 18 bounced"), &[]).await.exit(0).has("logged this error"));
     let said = deploy(&operator, &logging("3", &format!("ERROR no column total for {MARKER}")), &[]).await.exit(5);
-    says(&said, &["shop_web: its new tasks logged this error", "the old ones did not: ERROR no column total"]);
+    says(&said, &["shop_web: its new tasks logged this error", "the old ones did not: no column total"]);
 
     let said = deploy(&operator, &logging("500", "ERROR no template"), &[&verify(), "--json"]).await.exit(1);
     assert_eq!(said.json()["new_errors"][0]["text"], "ERROR no template");

@@ -127,9 +127,18 @@ fn hex(color: Option<Color>) -> Option<String> {
         Color::DarkGray => (0x80, 0x80, 0x80),
         Color::Gray | Color::White => (0xe5, 0xe5, 0xe5),
         Color::Indexed(grey @ 232..) => [8 + (grey - 232) * 10; 3].into(),
+        Color::Indexed(index @ 16..) => {
+            let steps = [(index - 16) / 36, (index - 16) / 6 % 6, (index - 16) % 6];
+            steps.map(|step| if step == 0 { 0 } else { 55 + 40 * step }).into()
+        }
         _ => return None,
     };
     Some(format!("#{red:02x}{green:02x}{blue:02x}"))
+}
+
+#[test]
+fn a_colour_of_the_256_has_its_value() {
+    assert_eq!(hex(Some(Color::Indexed(210))).as_deref(), Some("#ff8787"));
 }
 
 #[test]
