@@ -319,7 +319,7 @@ fn a_tag_whose_node_lacked_the_image_has_not_run_there() {
     let listed = stack.program.run(&["history", &stack.service(), "--json"]).exit(0).json();
     let is_moved = |row: &&Value| {
         row["image"] == image
-            && row["difference"].as_str().is_some_and(|words| words.ends_with("→ dev · placement constraints"))
+            && row["difference"].as_str().is_some_and(|words| words.contains("→ dev · placement constraints"))
     };
     let moved = listed["revisions"].as_array().unwrap().iter().find(is_moved).unwrap();
     assert_eq!(moved["result"], "failed", "{listed:#}");

@@ -265,3 +265,16 @@ async fn a_removed_stack_leaves_no_pins_behind() {
     operator.run(&["apply", "blog", "--pin", &format!("redis={HUB}/app:{ALSO_GOOD}")]).await.exit(0);
     assert!(!operator.run(&["pins", "blog"]).await.has(GOOD));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_service_of_another_stack_is_not_blamed_for_its_short_name() {
+    let incident = Incident::of(SHOP);
+    for name in [REDIS, "blog_redis"] {
+        incident.swarm.sim.with(|world| world.remove_service(name)).unwrap();
+        pass(5).await;
+    }
+    pass(10).await;
+    let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
+    assert_eq!(first_suspect(&found), ["service", REDIS], "{found:#}");
+    assert!(!found.to_string().contains("blog_redis"), "{found:#}");
+}

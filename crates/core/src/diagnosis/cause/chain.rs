@@ -176,16 +176,21 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
 fn removed<'a>(world: &'a World, client: &Service, complaint: Option<&Complaint<'_, '_>>) -> Vec<UsedService<'a>> {
     let removals = world.service_events().iter().rev().filter(|event| event.kind == ServiceEventKind::Removed);
     let is_meant = |name: &str| {
-        let in_stack = client.label(STACK).and_then(|stack| name.strip_prefix(stack)?.strip_prefix('_'));
-        let mut names = in_stack.into_iter().chain([name]).map(HostName::of);
+        let mut names = member_name(client, name).into_iter().chain([name]).map(HostName::of);
         let is_said = complaint.is_some_and(|complaint| complaint.misses(name));
         names.clone().all(|name| world.answering(client, name).next().is_none())
             && (is_said || names.any(|name| client.names.hosts.contains(name)))
     };
-    removals
-        .filter(|event| is_meant(&event.name))
-        .map(|event| UsedService::new(&event.name, Event::Removed, Some(event.at)))
-        .collect()
+    // Many stacks have a service with the same short name, such as `redis`.
+    let (own, others): (Vec<_>, Vec<_>) =
+        removals.filter(|event| is_meant(&event.name)).partition(|event| member_name(client, &event.name).is_some());
+    let meant = if own.is_empty() { others } else { own };
+    meant.into_iter().map(|event| UsedService::new(&event.name, Event::Removed, Some(event.at))).collect()
+}
+
+/// Returns a name without the prefix of a client's stack; `None` if it is not from that stack.
+fn member_name<'n>(client: &Service, name: &'n str) -> Option<&'n str> {
+    name.strip_prefix(client.label(STACK)?)?.strip_prefix('_')
 }
 
 /// Lists what a failing service uses and no longer finds. Its own crashes soon push a removal out of the engine's events.

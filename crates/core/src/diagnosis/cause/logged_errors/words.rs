@@ -40,6 +40,10 @@ impl Attribution<'_> {
                 };
                 format!("likely: its own deploy{}. {reason}", deploy.describe(", which changed its"))
             }
+            // Only the numbers of failed requests were compared, so their reason may be new.
+            (_, Some(Objection::TroubleIsOlder)) if self.error?.explained.is_some() => {
+                "not known. The previous revision failed such requests too.".to_owned()
+            }
             (_, Some(Objection::TroubleIsOlder)) => {
                 "not its last deploy: the previous revision logged this error too.".to_owned()
             }
