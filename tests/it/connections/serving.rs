@@ -34,7 +34,7 @@ fn an_address_in_an_error_is_a_task_or_belongs_to_none() {
 
     let says =
         |words: &str| wait_for(words, 60, || lab.program(1).run(&["why", &client.name]).has(words).then_some(()));
-    says(&format!("{ip} is a task of {}", server.services[0]));
+    says(&format!("→ {} on node-", server.services[0]));
     drop(server);
     says(&format!("no service or running task in its network has the address {ip}"));
 }

@@ -154,7 +154,7 @@ async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
     says(&said, &["shop_web: its new tasks logged this error", "the old ones did not: no column total"]);
 
     let said = deploy(&operator, &logging("500", "ERROR no template"), &[&verify(), "--json"]).await.exit(1);
-    assert_eq!(said.json()["new_errors"][0]["text"], "ERROR no template");
+    assert_eq!(said.json()["new_errors"][0]["text"], "no template");
 }
 
 #[tokio::test(start_paused = true)]
