@@ -127,7 +127,8 @@ impl Queue {
     pub fn end(&mut self, at: usize, progress: &Progress, state: Option<ChangeState>) {
         let entry = &self.entries[at];
         let (plan, name) = (&entry.plan, entry.name());
-        let outcome = EndedChange { plan, progress, state, edited: &[].into() }.outcome(Naming::Full);
+        let ended = EndedChange { plan, progress, state, edited: &[].into() };
+        let outcome = ended.outcome(Naming::Full);
         let failed =
             plan.steps.iter().zip(&progress.steps).find_map(|(step, own)| Some((step, own, own.failure.as_ref()?)));
         let fate = match (outcome.verdict, failed) {
@@ -138,8 +139,10 @@ impl Queue {
             (Verdict::Failed, Some((step, _, failure))) if let Some(change) = step.difference() => {
                 Fate::Ended(Verdict::Failed, format!("back on {}: {}", change.from, failure.why))
             }
-            (verdict, Some((.., failure))) => Fate::Ended(verdict, format!("{}: {}", outcome.headline, failure.why)),
-            (verdict, None) => Fate::Ended(verdict, outcome.headline),
+            (verdict, Some((.., failure))) if ended.returned().is_none() => {
+                Fate::Ended(verdict, format!("{}: {}", outcome.headline, failure.why))
+            }
+            (verdict, _) => Fate::Ended(verdict, outcome.headline),
         };
         let bad_image =
             failed.filter(|(_, own, _)| !own.is_refused).and_then(|(step, ..)| Some(step.image()?.to.image.clone()));

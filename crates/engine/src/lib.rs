@@ -3,6 +3,7 @@
 //!
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
+pub mod change_watch;
 mod chart_logs;
 pub mod clock;
 pub mod cluster;
@@ -15,7 +16,6 @@ mod helper_image;
 mod http;
 mod image_config;
 pub mod journal;
-pub mod log_watch;
 pub mod logs;
 pub mod observe;
 pub mod pin_drafts;

@@ -1,9 +1,9 @@
 //! Lays out the end of a change: what became of each service, the verdict, what runs now, and the next commands.
 
-use pinnace_core::change::{READ_THE_LOGS, StepProgress};
+use pinnace_core::change::{NewsKind, READ_THE_LOGS, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::plan::{Step, StepState};
-use pinnace_core::report::outcome::Verdict;
+use pinnace_core::report::outcome::{Verdict, effect_lines};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::time::span;
@@ -14,7 +14,6 @@ use crate::cli::connect::session::Session;
 use crate::out::Printer;
 use crate::out::{Document, Stream, Tone};
 use pinnace_core::report::outcome::Outcome;
-use pinnace_core::timeline::activity::LogCheck;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -104,11 +103,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             document.paragraph(tone.of(sign), Tone::Plain.prose(format!("{}: {text}", join_names(&names, NAMED))));
         }
     }
-    let named =
-        |service: &str| result.plan.steps.iter().find(|step| step.name == service).map(|step| step.named(naming));
-    add_log_checks(&mut document, &result.progress.log_checks, |service| {
-        named(service).unwrap_or_else(|| service.to_owned())
-    });
+    add_effects(&mut document, &result.progress.effects, |service| result.plan.name_service(service, naming));
     if !result.created.is_empty()
         && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)
     {
@@ -120,22 +115,19 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     document
 }
 
-/// Adds what the logs of the services have shown, the bad news last.
-pub(super) fn add_log_checks(
+/// Adds what the change has done to the services, the bad news last.
+pub(super) fn add_effects(
     document: &mut Document,
-    checks: &BTreeMap<String, LogCheck>,
+    effects: &BTreeMap<String, ServiceEffect>,
     named: impl Fn(&str) -> String,
 ) {
-    let named = &named;
-    // Each has figures of its own.
-    for (service, check) in checks {
-        for news in check.good_news() {
-            document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {news}", named(service)));
-        }
-    }
-    let bad = checks.iter().flat_map(|(service, check)| check.bad_news().map(|news| (news, named(service))));
-    for (text, names) in grouped_as_met(bad) {
-        document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", join_names(&names, NAMED)));
+    for (kind, text) in effect_lines(effects, named) {
+        let sign = match kind {
+            NewsKind::Good => Tone::Good.of("  ✓ "),
+            NewsKind::Doubtful => Tone::Warning.of("  ! "),
+            NewsKind::Bad => Tone::Bad.of("  ✖ "),
+        };
+        document.paragraph(sign, text);
     }
 }
 
@@ -153,6 +145,7 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
         StepState::Done if step.verifies() && !progress.notes.is_empty() => return None,
         StepState::Updating if progress.hold.stands() => return None,
         StepState::RolledBack if progress.is_refused => return None,
+        StepState::Done if progress.is_no_success() => Tone::Warning,
         StepState::Done | StepState::RolledBack if !progress.is_too_early() => Tone::Good,
         _ => Tone::Warning,
     };

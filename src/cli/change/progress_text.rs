@@ -140,7 +140,7 @@ impl ProgressPrinter<'_> {
                 let known = self.wait.take().filter(|wait| wait.text == text);
                 self.wait = known.or(Some(Wait { text, since: event.at, is_told: false }));
             }
-            ChangeEventKind::WatchesLogs { text } => {
+            ChangeEventKind::Awaits { text } => {
                 self.wait = (!text.is_empty()).then(|| Wait { text: text.clone(), since: event.at, is_told: true });
             }
             ChangeEventKind::Tasks { .. }
@@ -193,7 +193,7 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
                 self.about(*unit, &format!("{} …", phase.label_in(self.plan.steps.get(*unit), *direction)))
             }
-            ChangeEventKind::WatchesLogs { text } if !text.is_empty() => text.clone(),
+            ChangeEventKind::Awaits { text } if !text.is_empty() => text.clone(),
             ChangeEventKind::Repairs { unit, watch, .. } => self.about(*unit, &RepairWatch::describe(*watch)),
             ChangeEventKind::Failed { unit, why, .. } => {
                 let log = progress.steps.get(*unit).into_iter().flat_map(|step| &step.log).filter(|_| !self.is_verbose);
@@ -264,8 +264,7 @@ impl ProgressPrinter<'_> {
         }
         let mut lines: Vec<String> =
             waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
-        let otherwise =
-            if progress.awaited_in_logs.is_empty() { "waiting for Docker" } else { &progress.awaited_in_logs };
+        let otherwise = if progress.awaited.is_empty() { "waiting for Docker" } else { &progress.awaited };
         lines.extend(lines.is_empty().then(|| otherwise.to_owned()));
         for line in &lines {
             self.line(now, Text::from(line));

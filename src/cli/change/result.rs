@@ -59,13 +59,15 @@ impl<'a> ChangeResult<'a> {
         let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
         let mut judged = progress.clone();
         if session.on_errors == OnErrors::Report {
-            judged.log_checks.values_mut().for_each(|check| check.new_error = None);
+            judged.effects.values_mut().filter(|effect| !effect.crashes()).for_each(|effect| effect.harm = None);
         }
         let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
-        if let Some((service, _)) = judged.erring_service().filter(|_| session.on_errors != OnErrors::Report) {
+        // Only a deploy has that option, and it does not cover crashes.
+        if let Some((_, effect)) =
+            judged.broken_service().filter(|(_, effect)| plan.deploys_file() && !effect.crashes())
+        {
             // A job may have broken a service that the deploy did not change.
-            let can_go_back = plan.active().any(|(_, step)| step.name == service && step.rolls_out());
-            if !can_go_back {
+            if effect.culprits.is_empty() {
                 outcome.next.push("`--on-errors report` lets such a deploy pass".into());
             } else if session.on_errors == OnErrors::Fail {
                 outcome.next.push(ON_ERRORS.into());
@@ -100,7 +102,7 @@ impl<'a> ChangeResult<'a> {
         let deploy = self.plan.deploy.is_some().then(|| DeployOutput {
             created: &self.created,
             now: self.running.as_deref(),
-            new_errors: NewErrorEntry::all(&self.progress.log_checks),
+            new_errors: NewErrorEntry::all(&self.progress.effects),
         });
         ChangeOutput {
             comparison: held.and_then(|at| self.progress.steps[at].comparison.as_ref()),

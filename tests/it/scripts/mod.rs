@@ -16,6 +16,7 @@ mod plans;
 mod safety;
 mod timeline;
 
+mod effects;
 mod findings;
 mod guides;
 mod keys;

@@ -4,13 +4,12 @@ use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
-use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, Wait};
+use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, ServiceEffect, StepMark, Wait};
 use crate::plan::{Direction, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
 use crate::text::hint::Hint;
 use crate::time::Time;
-use crate::timeline::activity::LogCheck;
 
 /// One event of a change. The first is [`ChangeEventKind::Begun`]; [`ChangeEventKind::Ended`] reports the outcome, [`ChangeEventKind::Lost`]
 /// the loss of the claim.
@@ -103,6 +102,11 @@ impl TaskLine {
         starting.or_else(|| new.find(|task| !task.is_over() && has_started(&task.state.clone().into(), &task.error)))
     }
 
+    /// True if the task's program has started, and has ended with an error.
+    pub(crate) fn has_crashed(&self) -> bool {
+        self.is_over() && !self.error.is_empty() && has_started(&self.state.clone().into(), &self.error)
+    }
+
     /// Returns whether the task has ended.
     pub fn is_over(&self) -> bool {
         TaskState::from(self.state.clone()).is_over()
@@ -167,15 +171,20 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
-    /// What the change waits for in the logs of its services; empty once that is over. It is not kept.
-    WatchesLogs {
+    /// What the watch at the end of the change waits for; empty once that is over. It is not kept.
+    Awaits {
         text: String,
     },
-    /// What the log of a service has shown; it is not kept.
-    LogChecked {
+    /// What the change has done to a service; it is not kept.
+    Watched {
         service: String,
         #[serde(skip)]
-        check: LogCheck,
+        effect: Box<ServiceEffect>,
+    },
+    /// Something about a step that its state does not say. The ticket has it, so the event is not kept.
+    Marked {
+        unit: usize,
+        mark: StepMark,
     },
     /// The engine keeps starting the job of a step that is about to be done; it is not kept.
     Repeats {
@@ -261,8 +270,9 @@ impl ChangeEventKind {
                 | Self::Tasks { .. }
                 | Self::Logged { .. }
                 | Self::Quoted { .. }
-                | Self::WatchesLogs { .. }
-                | Self::LogChecked { .. }
+                | Self::Awaits { .. }
+                | Self::Watched { .. }
+                | Self::Marked { .. }
                 | Self::Repeats { .. }
                 | Self::Compared { .. }
                 | Self::Preferred { .. }

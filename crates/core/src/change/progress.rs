@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{
-    ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question, StepPhase,
-    TaskLine, Wait,
+    ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question,
+    ServiceEffect, StepMark, StepPhase, TaskLine, Wait,
 };
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
-use crate::timeline::activity::LogCheck;
 
 /// The number of lines of a task's log that a step keeps.
 const LOG_LINES: usize = 5;
@@ -60,14 +59,42 @@ pub struct StepProgress {
     pub doubt: Option<String>,
     /// Set if it was done, and is watched again.
     pub has_relapsed: bool,
+    /// Set if the watch at the end blames it for a service that no longer works.
+    has_done_harm: bool,
+    pub marks: BTreeSet<StepMark>,
+    /// Set if a task with the step's target was seen to crash.
+    pub(crate) has_target_crashed: bool,
+    /// Set if a task was seen to crash after the step was rolled back.
+    pub(crate) has_origin_crashed: bool,
     /// Since when all of its new tasks are up, and have passed their checks.
     pub(crate) up_since: Option<Time>,
 }
 
 impl StepProgress {
+    /// True if the step goes, or has gone, forward again because its rollback failed.
+    pub fn has_returned(&self) -> bool {
+        self.marks.contains(&StepMark::Returned)
+    }
+
+    /// True if the new tasks of a step are up, and nothing has failed.
+    pub fn is_serving(&self) -> bool {
+        let is_up = self.state == StepState::Done || (self.state == StepState::Updating && self.up_since.is_some());
+        is_up && self.failure.is_none() && !self.hold.stands()
+    }
+
+    /// True if the new version failed, and so did the old one after it.
+    pub(crate) fn has_failed_both_ways(&self) -> bool {
+        self.state == StepState::Failed && self.marks.contains(&StepMark::RollbackFailed)
+    }
+
     /// Returns whether its watch is over, and was too short to prove anything.
     pub fn is_too_early(&self) -> bool {
         self.state == StepState::Done && self.doubt.is_some()
+    }
+
+    /// True if the step deserves no tick even when it is done: it broke a service, or only stands because its rollback failed.
+    pub fn is_no_success(&self) -> bool {
+        self.has_done_harm || self.has_returned()
     }
 
     /// Returns whether its first new task was last seen before its health check had passed.
@@ -116,10 +143,10 @@ pub struct Progress {
     pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.
     pub trouble: String,
-    /// What it waits for in the logs of its services; empty if nothing.
-    pub awaited_in_logs: String,
-    /// What those logs have shown, by the names of the services.
-    pub log_checks: BTreeMap<String, LogCheck>,
+    /// What the watch at its end waits for; empty if nothing.
+    pub awaited: String,
+    /// What that watch has found, by the names of the services.
+    pub effects: BTreeMap<String, ServiceEffect>,
     /// The reason why the claim is lost; `None` while it is held.
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
@@ -184,6 +211,13 @@ impl Progress {
         self.steps.iter().position(|step| step.hold.stands() && step.state == StepState::Updating)
     }
 
+    /// True if no step may go forward any more. A step whose rollback has failed is the exception.
+    pub fn stops_going_forward(&self) -> bool {
+        let is_returning =
+            |step: &StepProgress| step.has_returned() && step.direction == Direction::Forward && step.ended.is_none();
+        self.going_back && !self.steps.iter().any(is_returning)
+    }
+
     /// Returns whether a step has, or may have, the new spec.
     pub fn carries(&self, step: usize) -> bool {
         matches!(self.state(step), StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack)
@@ -224,7 +258,7 @@ impl Progress {
         };
         let mut open = plan.active().filter(|(at, _)| !self.is_done(*at)).peekable();
         let is_calm = self.asking.is_none() && self.order.is_none() && !self.going_back && self.ended.is_none();
-        is_calm && (open.peek().is_some() || !self.awaited_in_logs.is_empty()) && open.all(is_watched)
+        is_calm && (open.peek().is_some() || !self.awaited.is_empty()) && open.all(is_watched)
     }
 
     /// Returns whether a step that is not done has gone too far for an automatic rollback.
@@ -268,6 +302,7 @@ impl Progress {
         steps.any(|(at, step)| {
             self.carries(at)
                 && !is_back(step)
+                && !step.has_returned()
                 && plan.steps.get(at).is_some_and(|step| step.inverse() != Inverse::Stays && !step.expects.was_failing)
                 && !plan.steps.get(at).is_some_and(Step::only_edits_database_spec)
                 && !has_none(at)
@@ -301,9 +336,12 @@ impl Progress {
             ChangeEventKind::Withdrawn => self.asking = None,
             ChangeEventKind::Ordered { order } => self.ordered(*order),
             ChangeEventKind::Lost { why } => self.lost = Some(why.clone()),
-            ChangeEventKind::WatchesLogs { text } => self.awaited_in_logs.clone_from(text),
-            ChangeEventKind::LogChecked { service, check } => {
-                self.log_checks.insert(service.clone(), check.clone());
+            ChangeEventKind::Awaits { text } => self.awaited.clone_from(text),
+            ChangeEventKind::Watched { service, effect } => {
+                for at in effect.culprits.iter().filter(|_| effect.harm.is_some()) {
+                    self.steps.get_mut(*at).into_iter().for_each(|step| step.has_done_harm = true);
+                }
+                self.effects.insert(service.clone(), (**effect).clone());
             }
             ChangeEventKind::Kept { release } => self.release = Some(*release),
             ChangeEventKind::Ended { state, text } => {
@@ -317,6 +355,7 @@ impl Progress {
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Quoted { unit, .. }
+            | ChangeEventKind::Marked { unit, .. }
             | ChangeEventKind::Repeats { unit }
             | ChangeEventKind::Hold { unit, .. }
             | ChangeEventKind::Compared { unit, .. }
@@ -335,14 +374,14 @@ impl Progress {
         self.begun.filter(|_| others.any(|(at, _)| self.state(at) != StepState::Untouched))
     }
 
-    /// Returns the first service that logs errors for which the change is blamed.
-    pub fn erring_service(&self) -> Option<(&str, &LogCheck)> {
-        self.log_checks.iter().find(|(_, check)| check.is_blamed()).map(|(name, check)| (name.as_str(), check))
+    /// Returns the first service that worked before the change, and that the change broke.
+    pub fn broken_service(&self) -> Option<(&str, &ServiceEffect)> {
+        self.effects.iter().find(|(_, effect)| effect.is_broken()).map(|(name, effect)| (name.as_str(), effect))
     }
 
-    /// Returns the first service whose errors the change has not ended.
+    /// Returns the first service whose trouble the change was meant to end, and has not.
     pub fn unrepaired_service(&self) -> Option<&str> {
-        self.log_checks.iter().find(|(_, check)| check.has_not_helped()).map(|(name, _)| name.as_str())
+        self.effects.iter().find(|(_, effect)| effect.is_unrepaired()).map(|(name, _)| name.as_str())
     }
 
     /// Returns whether a step is done whose tasks may still crash as the earlier ones did.
@@ -371,7 +410,8 @@ impl Progress {
                 if *state == StepState::Updating {
                     self.not_back.remove(&at);
                 }
-                if *state == StepState::Failed && (was == StepState::RollingBack || step.direction == Direction::Back) {
+                let was_going_back = was == StepState::RollingBack || step.direction == Direction::Back;
+                if *state == StepState::Failed && (was_going_back || step.has_returned()) {
                     self.not_back.insert(at);
                 }
             }
@@ -388,6 +428,12 @@ impl Progress {
                     let mut fresh = tasks.iter().filter(|task| task.fresh);
                     step.has_started = Some(fresh.any(|task| has_started(&task.state.clone().into(), &task.error)));
                 }
+                let crashed = if step.direction == Direction::Forward {
+                    &mut step.has_target_crashed
+                } else {
+                    &mut step.has_origin_crashed
+                };
+                *crashed |= tasks.iter().any(|task| task.fresh && task.has_crashed());
                 let is_up = matches!(wait, None | Some(Wait::MonitorPeriod)) && !tasks.is_empty();
                 step.up_since = step.up_since.or(Some(event.at)).filter(|_| is_up);
                 step.tasks.clone_from(tasks);
@@ -404,11 +450,18 @@ impl Progress {
                             format!("{first}; with what it had before this change: {why}")
                         }
                     }
+                    Some(Problem { why: first, .. }) if step.has_returned() => {
+                        format!("{first}; back on the new version: {why}")
+                    }
+                    None if step.marks.contains(&StepMark::StayedUp) => {
+                        format!("{why}, with what it had before this change")
+                    }
                     _ => why.clone(),
                 };
                 step.failure = Some(Problem::new(why, hint.clone()));
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
+            ChangeEventKind::Marked { mark, .. } => drop(step.marks.insert(*mark)),
             ChangeEventKind::Repeats { .. } => step.repeats = true,
             ChangeEventKind::Hold { state, .. } => step.hold = *state,
             ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),

@@ -1,4 +1,4 @@
-//! The states of a change and of its holds.
+//! The states of a change, and the marks and holds of its steps.
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
@@ -57,6 +57,23 @@ impl ChangeState {
     pub fn is_terminal(self) -> bool {
         !matches!(self, Self::Running | Self::Detached)
     }
+}
+
+/// What was seen of the two versions of a step. The ticket keeps the marks, for a takeover and for the history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum StepMark {
+    /// The step failed by itself, and was not only rolled back along with another one.
+    Culprit,
+    /// The tasks of the new version stayed up until the step was rolled back.
+    StayedUp,
+    /// The old version was restored, and its tasks failed.
+    RollbackFailed,
+    /// The step was taken again after that.
+    Returned,
+}
+
+impl StepMark {
+    pub const ALL: [Self; 4] = [Self::Culprit, Self::StayedUp, Self::RollbackFailed, Self::Returned];
 }
 
 /// Where a step with a canary stands.

@@ -122,7 +122,7 @@ pub(crate) fn stopped_work<'a>(world: &'a World, service: &Service) -> Option<&'
 /// It continues the name of the service.
 pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
     clean(&match stopped {
-        StoppedWork::Refused { request, count, served, is_since_deploy } => {
+        StoppedWork::Refused { request, count, served, is_since_deploy, .. } => {
             let before = if *is_since_deploy { "before its deploy" } else { "before" };
             format!(
                 "refuses requests that it used to serve: {request}, {count} times in a row; {before}, {served} were served"

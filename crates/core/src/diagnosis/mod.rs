@@ -2,12 +2,12 @@
 
 pub(crate) mod calls;
 pub mod cause;
+pub mod change_watch;
 pub mod circumstances;
 pub mod concerns;
 pub mod health_check;
 pub mod last_words;
 pub mod log_facts;
-pub mod log_watch;
 mod model;
 pub mod placement;
 pub mod rejections;

@@ -157,6 +157,11 @@ codes! {
         "Elasticsearch 8.17.0 refuses the data once 8.17.4 has started";
         "Back up first. If the service's failure action is `rollback`, set it to `pause`, also in its stack file.";
         "pinnace's databases";
+    OldImageGone = "old-image-gone", "warning":
+        "The registry no longer has the image that the service runs, and some of its nodes have no copy, so the update cannot be rolled back.";
+        "no rollback: the registry no longer has 1.5.0, and not all of its nodes have a copy";
+        "Push the image again from a node that runs it, or accept that you cannot go back.";
+        "pinnace's rollbacks";
     SpockSetting = "spock-setting", "warning":
         "From PostgreSQL 15.19, 16.15, 17.11 and 18.5 on, Spock replicates only if `output_plugin_libraries` lists `spock_output`. An older server does not start with that setting. A new image alone changes no setting.";
         "on PostgreSQL 17.11, Spock replicates only if `output_plugin_libraries` lists `spock_output`";
@@ -416,7 +421,7 @@ codes! {
         "Find the reason first, in the history and the logs.";
         "pinnace's history, and the engine's task history";
     FailsElsewhere = "fails-elsewhere", "warning":
-        "This image fails now in another service of the cluster, or failed before in another db node of the same database.";
+        "This image fails now in another service of the cluster, or has failed or was rolled back in one.";
         "17.10-spock5.0.10-debug-1 fails now in n2 of database/storefront";
         "Find the reason in the logs of that service first, or pin another image.";
         "the engine's tasks, and pinnace's history";

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::{ChangeRecord, ChangeState};
+use crate::change::{ChangeRecord, ChangeState, StepMark};
 use crate::journal::{ChangeTicket, ExternalDeploy, RECORD, STILL};
 use crate::plan::StepState;
 use crate::swarm::{ChangeId, ServiceId};
@@ -85,12 +85,30 @@ impl ChangeEntry {
 
     /// Returns whether a step failed by itself; `None` if the ticket does not say, because the order of the steps shows it.
     pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
-        self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_failed(step))
+        self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_mark(step, StepMark::Culprit))
+    }
+
+    /// True if the change has ended, and its ticket does not rule out that it rolled something back.
+    pub(crate) fn may_have_gone_back(&self) -> bool {
+        match self.ticket.labels.state {
+            ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Partial => true,
+            ChangeState::Done => self.ticket.may_be_rollback(),
+            ChangeState::Running | ChangeState::Detached | ChangeState::Abandoned => false,
+        }
     }
 
     /// Returns whether a step changed its object, and took that back.
     pub(crate) fn went_back(&self, step: usize) -> bool {
         self.step_state(step) == StepState::RolledBack && !self.ticket.labels.is_refused(step)
+    }
+
+    /// Returns a step's state as far as it concerns the spec: a rollback whose tasks failed has restored the old spec all the same.
+    pub(crate) fn spec_state(&self, step: usize) -> StepState {
+        let has = |mark| self.ticket.labels.has_mark(step, mark);
+        match self.step_state(step) {
+            StepState::Failed if has(StepMark::RollbackFailed) && !has(StepMark::Returned) => StepState::RolledBack,
+            state => state,
+        }
     }
 
     /// Returns a step's state; `Untouched` if the ticket does not list the step.

@@ -10,6 +10,7 @@ mod external_event;
 mod group_history;
 mod hold;
 pub mod local_log;
+mod observations;
 mod prune;
 mod question;
 mod release;

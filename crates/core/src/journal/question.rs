@@ -1,4 +1,4 @@
-//! What a ticket says about the open question of its change, about the answers so far, and about the steps that failed or were refused.
+//! What a ticket says about the open question of its change, about the answers so far.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,6 @@ use crate::text::sanitize::clean;
 
 const QUESTION: &str = "pinnace.question";
 const ANSWERED: &str = "pinnace.answered";
-const REFUSED: &str = "pinnace.refused";
-const FAILED: &str = "pinnace.failed";
 
 #[derive(Serialize, Deserialize)]
 struct StoredQuestion {
@@ -50,30 +48,6 @@ impl TicketContent {
 
     pub fn answered(&self) -> BTreeSet<Concern> {
         self.json(ANSWERED).unwrap_or_default()
-    }
-
-    /// Returns whether a step failed before it changed anything. Its letter is that of a rollback, but its image was never tried.
-    pub fn is_refused(&self, step: usize) -> bool {
-        self.json::<BTreeSet<usize>>(REFUSED).is_some_and(|steps| steps.contains(&step))
-    }
-
-    pub fn add_refused(&mut self, step: usize) {
-        self.add_step(REFUSED, step);
-    }
-
-    /// Returns whether a step's own tasks failed. Its letter is the same if it only went back with another one.
-    pub fn has_failed(&self, step: usize) -> bool {
-        self.json::<BTreeSet<usize>>(FAILED).is_some_and(|steps| steps.contains(&step))
-    }
-
-    pub fn add_failed(&mut self, step: usize) {
-        self.add_step(FAILED, step);
-    }
-
-    fn add_step(&mut self, label: &str, step: usize) {
-        let mut steps: BTreeSet<usize> = self.json(label).unwrap_or_default();
-        steps.insert(step);
-        self.set_json(label, Some(steps));
     }
 
     pub fn set_answered(&mut self, concerns: &BTreeSet<Concern>) {

@@ -30,7 +30,7 @@ pub(crate) struct ServiceChange<'a> {
 impl<'a> ServiceChange<'a> {
     fn new(entry: &'a ChangeEntry, plan: &'a Plan, placed: PlacedImageStep<'a>) -> Self {
         let PlacedImageStep { at, step, image } = placed;
-        Self { entry, plan, at, step, image, state: entry.step_state(at) }
+        Self { entry, plan, at, step, image, state: entry.spec_state(at) }
     }
 
     /// Returns when the change began: by the owner's clock, else by that of the swarm's leader.

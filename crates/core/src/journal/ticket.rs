@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{LABEL_GROUP, LABEL_V, TICKET, TemporaryPolicy, UpdateIntent};
-use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress};
+use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress, StepMark};
 use crate::plan::{
     Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, PlanKind, StepState, TAGGED_VERSION, VERSION,
 };
@@ -425,9 +425,12 @@ impl Progress {
         for (at, (step, state)) in progress.steps.iter_mut().zip(&ticket.labels.units).enumerate() {
             (step.state, step.hold) = (*state, ticket.labels.hold(at));
             step.is_refused = *state == StepState::RolledBack && ticket.labels.is_refused(at);
-            if matches!(state, StepState::RollingBack | StepState::RolledBack) {
+            step.marks = StepMark::ALL.into_iter().filter(|mark| ticket.labels.has_mark(at, *mark)).collect();
+            let is_back = step.has_failed_both_ways() && !step.has_returned();
+            if is_back || matches!(state, StepState::RollingBack | StepState::RolledBack) {
                 step.direction = Direction::Back;
             }
+            progress.not_back.extend(step.has_failed_both_ways().then_some(at));
         }
         if ticket.labels.state.is_terminal() {
             progress.ended = Some((ticket.labels.state, ticket.labels.summary.clone()));

@@ -12,7 +12,8 @@ use super::{
 };
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::pins;
-use crate::swarm::{ChangeId, GroupKey, Service, ServiceId, SpecCopy};
+use crate::swarm::{ChangeId, GroupKey, Naming, Service, ServiceId, SpecCopy};
+use crate::text::clean;
 use crate::text::hash::{hex, sorted_hash};
 use crate::time::Time;
 
@@ -23,7 +24,7 @@ use crate::time::Time;
 pub enum PlanKind {
     /// An edit of the pins.
     Pin,
-    /// A rollback; it is never rolled back automatically.
+    /// A rollback. If it fails, only a service that was serving is put back.
     #[serde(rename = "back")]
     Rollback,
     /// A restart of tasks, with the same image or with what its tag names now.
@@ -100,11 +101,32 @@ pub struct Plan {
     /// Set if it is an update of a refresh, which also goes back for errors in its logs, or if it is stuck and nobody can be asked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
+    /// How the services fared when the plan was made; not part of the id.
+    #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
+    pub before: ServicesBefore,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
     #[serde(flatten)]
     pub extra: UnknownKeys,
+}
+
+/// What the watch at the end of a change compares with. Docker soon forgets the tasks that would show it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ServicesBefore {
+    /// The names of the watched services whose tasks were failing.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub failing: BTreeSet<String>,
+    /// The names of the services that a rollback replaces although their tasks stay up.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub serving: BTreeSet<String>,
+}
+
+impl ServicesBefore {
+    fn is_empty(&self) -> bool {
+        self.failing.is_empty() && self.serving.is_empty()
+    }
 }
 
 /// The acceptance of what another tool deployed again after a rollback took it out of a service.
@@ -153,6 +175,7 @@ impl Plan {
             concurrent: Vec::new(),
             deploy: None,
             refresh: false,
+            before: ServicesBefore::default(),
             findings: Vec::new(),
             extra: UnknownKeys::new(),
         }
@@ -254,7 +277,7 @@ impl Plan {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
-    /// Returns whether the plan itself takes something back: if it fails, nothing is put back automatically.
+    /// Returns whether the plan itself takes something back: if it fails, only a service that was serving is put back.
     pub fn is_rollback(&self) -> bool {
         let goes_back = || self.active().all(|(_, step)| step.action == StepAction::Rollback);
         self.kind == PlanKind::Rollback || (self.kind == PlanKind::Scale && goes_back())
@@ -263,6 +286,20 @@ impl Plan {
     /// Returns whether it is a rollback, or the restore of a release, which is carried out as a deploy.
     pub fn goes_back(&self) -> bool {
         self.is_rollback() || self.restored_release().is_some()
+    }
+
+    /// Returns the name by which a service is shown beside the plan, whether or not it has a step.
+    pub fn name_service(&self, service: &str, naming: Naming) -> String {
+        if let Some(step) = self.steps.iter().find(|step| step.name == service) {
+            return step.named(naming);
+        }
+        let member = service.strip_prefix(&self.group.name).and_then(|rest| rest.strip_prefix('_'));
+        clean(member.filter(|_| naming == Naming::Short).unwrap_or(service))
+    }
+
+    /// True if it brings new images or settings, so that a failure is rolled back automatically.
+    pub fn is_update(&self) -> bool {
+        self.kind == PlanKind::Pin && !self.goes_back()
     }
 
     /// Returns the steps about images, also those that change nothing.

@@ -3,6 +3,7 @@
 //! A goal becomes steps (`goal`), the steps get their order and gates (`order`), and checks read the finished draft (`check`).
 //! The first two stages report what they chose or could not do. Only the conclusion acts on findings.
 
+mod before;
 pub mod check;
 mod conclusion;
 mod draft;
@@ -74,6 +75,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
     conclusion::conclude(input, &mut draft);
 
     let mut plan = Plan {
+        before: before::services_before(input, &draft),
         swarm: world.engine.swarm.clone(),
         parent: input.history.parent(),
         api: world.engine.api.clone(),

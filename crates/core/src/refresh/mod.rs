@@ -12,7 +12,7 @@ pub use self::remark::{Remark, RemarkKind};
 pub use self::units::goals;
 use self::units::units;
 pub use self::vetting::{objection, risks_data};
-use crate::history::RolledBack;
+use crate::history::{FailedBuilds, RolledBack};
 use crate::image::registry::{Build, FactQuery, Facts, is_answered};
 use crate::plan::Plan;
 use crate::planner::check::running_image_checks;
@@ -46,10 +46,8 @@ struct Chooser<'a> {
     world: &'a World,
     facts: &'a Facts,
     level: Level,
-    /// All services of the swarm by their repository.
-    by_repository: BTreeMap<String, Vec<&'a Service>>,
-    /// What went back in those, once it was needed.
-    reversals: BTreeMap<String, Vec<(&'a Service, RolledBack)>>,
+    /// By repository, once it was needed.
+    failed_builds: BTreeMap<String, FailedBuilds<'a>>,
     /// The requests that are spoken for, by registry.
     spent: BTreeMap<String, u64>,
     found: Refresh,
@@ -58,12 +56,8 @@ struct Chooser<'a> {
 impl Refresh {
     /// Chooses for these services, which are in the order of their groups.
     pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
-        let mut by_repository: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
-        for service in world.services.values() {
-            by_repository.entry(repository(service)).or_default().push(service);
-        }
-        let (reversals, spent, found) = Default::default();
-        let mut chooser = Chooser { world, facts, level, by_repository, reversals, spent, found };
+        let (failed_builds, spent, found) = Default::default();
+        let mut chooser = Chooser { world, facts, level, failed_builds, spent, found };
         for unit in units(world, services) {
             let rule = unit.iter().map(|service| UpdateRule::of(service)).fold(UpdateRule::default(), UpdateRule::with);
             let rows: Vec<Outdated> =
@@ -155,20 +149,15 @@ impl<'a> Chooser<'a> {
 
     /// Looks for a sign that somebody, or a failure, has decided against an offer: in any service of the same repository.
     fn why_taken_back(&mut self, service: &'a Service, row: &Outdated, offer: &Offer) -> Option<String> {
-        let (world, repository) = (self.world, repository(service));
-        let alike = self.by_repository.get(&repository)?;
-        let wants = &mut self.found.wants;
-        let reversals = self.reversals.entry(repository).or_insert_with(|| {
-            for other in alike {
-                wants.extend(RolledBack::queries(world, &GroupKey::of(other)));
-                wants.extend(RolledBack::task_query(world, other));
-            }
-            alike.iter().map(|other| (*other, RolledBack::of(world, &GroupKey::of(other), other))).collect()
+        let (world, wants) = (self.world, &mut self.found.wants);
+        let (image, digest) = offer.build(self.facts)?;
+        let failed = self.failed_builds.entry(image.repository().to_owned()).or_insert_with(|| {
+            wants.extend(FailedBuilds::queries(world, &image));
+            FailedBuilds::of(world, &image)
         });
-        if let Some((other, how)) =
-            reversals.iter().find_map(|(other, back)| Some((other, offer.reversal(back, self.facts)?)))
-        {
-            return Some(format!("in {}, {} {how}", other.name, offer.name()));
+        wants.extend(RolledBack::task_query(world, service));
+        if let Some((other, reversal)) = failed.find(&image, digest).next() {
+            return Some(format!("in {}, {} {}", other.name, offer.name(), reversal.describe()));
         }
 
         // Otherwise each run would try the next lower version.
@@ -241,10 +230,6 @@ impl<'a> Chooser<'a> {
         let services = services.iter().map(|service| service.name.clone()).collect();
         self.found.remarks.push(Remark { kind, services, text, hint: hint.into() });
     }
-}
-
-fn repository(service: &Service) -> String {
-    ImageRef::parse(service.image()).map(|image| image.repository().to_owned()).unwrap_or_default()
 }
 
 /// Says why nothing would show whether an update of these services works.

@@ -25,7 +25,9 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
         return Some(remark(RemarkKind::LeftOut, &risk.message, "back its data up, then pin the image".into()));
     }
     // `--ack` in a timer is given before anybody has read the warning.
-    if let Some(loss) = plan.to_acknowledge().find(|finding| finding.is(Code::DataEnds)) {
+    if let Some(loss) =
+        plan.to_acknowledge().find(|finding| finding.is(Code::DataEnds) || finding.is(Code::OldImageGone))
+    {
         return Some(remark(RemarkKind::LeftOut, &loss.message, loss.hint.clone()));
     }
     if let Some(note) = plan.steps.iter().flat_map(|step| &step.notes).find(|note| note.code == "older-build") {

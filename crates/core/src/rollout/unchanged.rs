@@ -31,7 +31,7 @@ pub fn assess_unchanged(
     let crash = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
     // A client that has just crashed will do so again soon, however long its last task had run.
     let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch_of_change(change_began).length(SETTLED)));
-    let has_settled = timeline.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= needed);
+    let has_settled = timeline.have_all_run_for(needed);
     // Right after a write, the engine may not have begun its rollout.
     let is_replacing = !step.watches_client() && timeline.runs.iter().any(|run| run.is_running() && !run.is_current);
     let is_down = health.running < health.desired || health.state == HealthState::Paused;

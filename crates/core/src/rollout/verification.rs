@@ -54,6 +54,9 @@ impl SiteAnswer {
 /// The answers of one site so far. Times are by any one clock.
 #[derive(Clone, Debug, Default)]
 pub struct Verification {
+    /// Set if the site worked, its servers have passed their health checks, and no proxy has new labels to read. Only the search for the
+    /// new tasks is left then, so an outage that outlasts it is a failure.
+    pub expects_answers: bool,
     good: u32,
     /// The last wrong status, and how often it came in a row.
     wrong: Option<(SiteAnswer, u32)>,
@@ -61,6 +64,8 @@ pub struct Verification {
     /// The time of the first 404 or empty page.
     unrouted_since: Option<Duration>,
     failing_since: Option<Duration>,
+    /// The time of the first answer after the last good one.
+    outage_since: Option<Duration>,
 }
 
 impl Verification {
@@ -72,15 +77,17 @@ impl Verification {
         let last = self.wrong.take();
         if answer.passes() {
             self.good += 1;
+            self.outage_since = None;
             return (self.good == Self::ROUNDS).then_some(Ok(()));
         }
         self.good = 0;
         let failing_for = now.saturating_sub(*self.failing_since.get_or_insert(now));
+        let outage = now.saturating_sub(*self.outage_since.get_or_insert(now));
         if answer.is_unreached() {
             let is_over = if matches!(answer, SiteAnswer::Emptied | SiteAnswer::Status { status: 404, .. }) {
                 now.saturating_sub(*self.unrouted_since.get_or_insert(now)) >= ROUTE_DISCOVERY
             } else {
-                failing_for >= stuck
+                failing_for >= stuck || (self.expects_answers && outage >= ROUTE_DISCOVERY)
             };
             return is_over.then(|| Err(format!("{answer}, after {}", span(failing_for))));
         }

@@ -81,8 +81,10 @@ pub(super) const GROWTH: usize = 10;
 /// A worker that used to log regularly has to be silent for at least this long to count as stopped.
 pub(super) const SHORTEST_SILENCE: Duration = Duration::from_secs(60);
 
-// The watch over the logs at the end of a change.
+// The watch at the end of a change.
 
+/// The longest that the watch lasts beyond the time that it gives a server to start. Most watches end at their first look.
+pub(crate) const LONGEST_WATCH: Duration = Duration::from_secs(90);
 /// How long the watch waits for an error to occur again, or for proof that it has stopped.
 pub(crate) const ERROR_PATIENCE: Duration = Duration::from_secs(30);
 /// An error is confirmed when it occurs again after half of its usual pause, or after half of this time.

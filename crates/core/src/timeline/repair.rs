@@ -38,6 +38,11 @@ impl Timeline<'_> {
             && run.uptime.at_most >= DEFAULT_WAIT
     }
 
+    /// True if every running task has been up for this long.
+    pub(crate) fn have_all_run_for(&self, time: Duration) -> bool {
+        self.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= time)
+    }
+
     /// Returns whether the current revision has tasks, all of which run and have outlived those that crashed before them.
     pub(crate) fn has_recovered(&self) -> bool {
         let needed = self.repair_watch().length(SETTLED);

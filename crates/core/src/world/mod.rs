@@ -197,7 +197,16 @@ impl World {
             | Observation::Overdue(_)
             | Observation::Record { .. }
             | Observation::UnreadableRecord { .. }
-            | Observation::Sightings { .. } => groups = self.apply_journal(seen, now),
+            | Observation::Sightings { .. } => {
+                let tickets = match &seen {
+                    Observation::Tickets(tickets) => tickets.as_slice(),
+                    Observation::ChangeTicket(ticket) => std::slice::from_ref(&**ticket),
+                    _ => &[],
+                };
+                let quiet: Vec<GroupKey> = tickets.iter().flat_map(|ticket| self.note_quiet_services(ticket)).collect();
+                groups = self.apply_journal(seen, now);
+                groups.extend(quiet);
+            }
         }
         if let Some(touched) = touched {
             groups.append(&mut self.judge_all(&touched, now));

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::{NodeId, Service, ServiceId, Task};
+use crate::journal::ChangeTicket;
+use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task};
 use crate::time::Time;
 use crate::timeline::activity::{
     Activity, Baseline, EarlierRun, ErrorOnset, LogReading, LoggedError, Period, Requests, SPAN, StoppedWork, Unread,
@@ -19,6 +20,8 @@ pub(super) struct RunningLogs {
     incomplete: BTreeSet<ServiceId>,
     /// The nodes from which lines have come, so that an empty log there is taken to be one.
     readable_nodes: BTreeSet<NodeId>,
+    /// When the watch of a change last saw that the errors of a service had stopped, by the name of that service.
+    quiet_at: HashMap<String, Time>,
 }
 
 impl RunningLogs {
@@ -157,6 +160,14 @@ impl RunningLog {
         self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
     }
 
+    /// Ends the errors that have not occurred since a time at which the service was known to be quiet.
+    fn end_errors(&mut self, quiet_at: Time) {
+        for error in self.errors.iter_mut().filter(|error| error.last < quiet_at) {
+            error.quiet = error.quiet.max(quiet_at.since(error.last));
+        }
+        self.errors.sort_by_key(|error| !error.goes_on());
+    }
+
     /// Returns what an error that goes on proves about earlier revisions. One that worked is the end of a row of failures.
     fn earlier_runs(&self) -> &[EarlierRun] {
         let runs = self.baseline.as_ref().map_or(&[][..], |baseline| &baseline.earlier_runs);
@@ -185,6 +196,9 @@ impl World {
         let mut log = self.running_logs.by_service.remove(&id).unwrap_or_default();
         let Some(service) = self.services.get(&id) else { return };
         log.take(reading, service, now);
+        if let Some(quiet_at) = self.running_logs.quiet_at.get(&service.name) {
+            log.end_errors(*quiet_at);
+        }
 
         if let Some(tasks) = self.tasks.get_mut(&id) {
             log.earlier_runs().iter().for_each(|run| tasks.note_earlier_run(run));
@@ -199,6 +213,24 @@ impl World {
             self.running_logs.incomplete.insert(id.clone());
         }
         self.running_logs.by_service.insert(id, log);
+    }
+
+    /// Takes over from a ticket which errors its change saw end, and returns the groups of those services.
+    pub(super) fn note_quiet_services(&mut self, ticket: &ChangeTicket) -> Vec<GroupKey> {
+        let mut groups = Vec::new();
+        for (name, at) in ticket.labels.quiet_services().into_iter().filter_map(|name| Some((name, ticket.written?))) {
+            if self.running_logs.quiet_at.get(&name).is_some_and(|known| *known >= at) {
+                continue;
+            }
+            if let Some((id, group)) =
+                self.service_named(&name).map(|service| (service.id.clone(), GroupKey::of(service)))
+            {
+                self.running_logs.by_service.entry(id).and_modify(|log| log.end_errors(at));
+                groups.push(group);
+            }
+            self.running_logs.quiet_at.insert(name, at);
+        }
+        groups
     }
 
     /// `None` also if none of the tasks that were read still runs.

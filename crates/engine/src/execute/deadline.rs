@@ -26,7 +26,10 @@ impl ChangeRun {
 
     /// Returns the end of a step that waits, or has not begun, when the time is over. A rollback has its own time.
     pub(super) fn time_out(&mut self, turn: Turn<'_>, wait: Option<&Wait>) -> Option<WatchEnd> {
-        if turn.direction == Direction::Back || self.now() < self.options.deadline? {
+        if turn.direction == Direction::Back
+            || self.progress.steps[turn.at].has_returned()
+            || self.now() < self.options.deadline?
+        {
             return None;
         }
         let problem = match wait {

@@ -32,8 +32,9 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Repairs { .. }
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
-        | ChangeEventKind::WatchesLogs { .. }
-        | ChangeEventKind::LogChecked { .. }
+        | ChangeEventKind::Awaits { .. }
+        | ChangeEventKind::Watched { .. }
+        | ChangeEventKind::Marked { .. }
         | ChangeEventKind::Repeats { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}

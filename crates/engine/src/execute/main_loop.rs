@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand, Question, next};
+use pinnace_core::change::{ChangeEventKind, ChangeState, Decision, OperatorCommand, Question, StepMark, next};
 use pinnace_core::journal::local_log::LoggedEventKind;
 use pinnace_core::plan::{Direction, Inverse, StepState};
 
 use super::gates::Gates;
 use super::lease::LeaseLost;
-use super::log_checks::Confirmation;
 use super::run::ChangeRun;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
@@ -52,7 +51,7 @@ impl ChangeRun {
             if self.relies_on_servers(&decision) && self.reopen_relapses().await? {
                 continue;
             }
-            if Box::pin(self.fail_erring_steps(&decision)).await? {
+            if Box::pin(self.watch_before(&decision)).await? {
                 continue;
             }
             match decision {
@@ -66,12 +65,19 @@ impl ChangeRun {
                 }
                 Decision::Forward(at) => self.take_step(at, Direction::Forward).await?,
                 Decision::RollBack(at) => self.take_step(at, Direction::Back).await?,
+                Decision::Return(at) => self.return_to_new_version(at).await?,
                 Decision::Ask(question) => self.ask(question).await?,
                 Decision::End(state) => return self.end(state, &[]).await,
                 Decision::EndKeeping(kept) => return self.end(ChangeState::Partial, &kept).await,
                 Decision::Detach => return self.detach().await,
             }
         }
+    }
+
+    async fn return_to_new_version(&mut self, at: usize) -> Result<(), LeaseLost> {
+        self.note(at, "the old version no longer works, so it returns to the new one, which had stayed up");
+        self.add_mark(at, StepMark::Returned);
+        self.take_step(at, Direction::Forward).await
     }
 
     pub(super) fn lease_lost(&mut self, lost: LeaseLost) -> RunOutcome {
@@ -127,24 +133,29 @@ impl ChangeRun {
             }
             self.note(at, note);
         }
+        if state == ChangeState::Done {
+            parts.extend(self.progress.broken_service().map(|(service, _)| format!("{service} has failed since then")));
+            parts.extend(self.progress.unrepaired_service().map(|service| format!("{service} still fails")));
+        }
         let summary = parts.join("; ");
 
         let mut steps = self.record.plan.steps.iter().zip(&self.progress.steps);
         let cause =
             steps.find_map(|(step, progress)| Some(format!("{}: {}", step.name, progress.failure.as_ref()?.why)));
         self.progress.answered.clear();
+        let quiet = self.progress.effects.iter().filter(|(_, effect)| effect.has_gone_quiet);
+        let quiet: Vec<String> = quiet.map(|(service, _)| service.clone()).collect();
         self.write(move |labels| {
             if let Some(cause) = cause {
                 labels.note_cause(&cause);
             }
+            labels.set_quiet_services(&quiet);
             labels.state = state;
             labels.post = None;
             labels.set_question(None, summary);
             labels.set_execution(None);
         })
         .await?;
-        let confirmation = if state == ChangeState::Done { Confirmation::Awaited } else { Confirmation::Skipped };
-        Box::pin(self.check_logs(confirmation)).await;
         if let Some(release) = Box::pin(self.keep_release()).await {
             self.emit(ChangeEventKind::Kept { release });
         }

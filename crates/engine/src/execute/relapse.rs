@@ -13,14 +13,18 @@ impl ChangeRun {
     /// Returns whether a deploy is about to act on all of its servers working: it ends, or begins what is never rolled back.
     pub(super) fn relies_on_servers(&self, decision: &Decision) -> bool {
         let plan = &self.record.plan;
-        let is_beyond = |at: usize| plan.steps[at].follows_servers();
-        let has_gone_on = plan.active().any(|(at, _)| is_beyond(at) && self.state_of(at) != StepState::Untouched);
         let is_due = match decision {
-            Decision::Forward(at) => is_beyond(*at),
+            Decision::Forward(at) => plan.steps[*at].follows_servers(),
             Decision::End(state) => *state == ChangeState::Done,
             _ => false,
         };
-        plan.deploys_file() && is_due && !has_gone_on && self.doubt.is_none()
+        plan.deploys_file() && is_due && !self.has_gone_beyond_servers() && self.doubt.is_none()
+    }
+
+    /// True once a deploy has begun a step that no rollback takes back, such as the removal of a service.
+    pub(super) fn has_gone_beyond_servers(&self) -> bool {
+        let mut steps = self.record.plan.active();
+        steps.any(|(at, step)| step.follows_servers() && self.state_of(at) != StepState::Untouched)
     }
 
     /// Opens the steps again whose tasks have failed since they were done; returns whether there were any.

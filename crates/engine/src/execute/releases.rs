@@ -65,7 +65,7 @@ impl ChangeRun {
         if was_cut_short
             || self.progress.is_too_early()
             || self.progress.steps.iter().any(|step| step.state == StepState::Updating)
-            || self.progress.erring_service().is_some()
+            || self.progress.broken_service().is_some()
             || self.progress.unrepaired_service().is_some()
         {
             return None;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use pinnace_core::admission::Takeover;
 use pinnace_core::change::{
     ChangeEventKind, ChangeRecord, ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress,
+    StepMark,
 };
 use pinnace_core::journal::{ChangeTicket, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{Direction, EndedHold, Plan, StepState};
@@ -170,9 +171,15 @@ pub(super) async fn begin(
         post: ticket.labels.post.map(|post| post.to_string()),
     };
     let mut run = ChangeRun::new(cluster, record, options, keeper, control, progress);
+    run.claimed = ticket.created.unwrap_or(run.claimed);
     run.doubt = ticket.labels.post;
     run.policies = ticket.labels.policies();
     run.emit(begun);
+    for unit in 0..run.progress.steps.len() {
+        for mark in run.progress.steps[unit].marks.clone() {
+            run.emit(ChangeEventKind::Marked { unit, mark });
+        }
+    }
     if let Some(post) = ticket.labels.post {
         run.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
     }
@@ -282,7 +289,7 @@ impl ChangeRun {
             // Whatever halted the change does so again if it still holds.
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {
-                if self.keeper.stored().has_failed(at) {
+                if self.progress.steps[at].marks.contains(&StepMark::Culprit) {
                     self.recall_failure(at);
                 }
             }

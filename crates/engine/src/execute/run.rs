@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, ChangeRecord, Concern, OpenQuestion, OperatorCommand, Progress, Question,
-    SentCommand, TaskLine, Wait,
+    SentCommand, StepMark, TaskLine, Wait,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{OperatorCommandEntry, TemporaryPolicy, TicketContent, UpdateIntent};
@@ -15,7 +15,10 @@ use pinnace_core::rollout::CrashedSteps;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
+use pinnace_core::time::Time;
+use pinnace_core::world::World;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 use super::event_log::log_event;
 use super::lease::{LeaseLost, TicketWriter};
@@ -51,6 +54,17 @@ pub(super) enum Told {
     OtherEdits { step: usize },
 }
 
+/// What a running change remembers of its watch.
+#[derive(Default)]
+pub(super) struct WatchMemory {
+    /// The reading that runs during the settle time. It is aborted when the change is dropped.
+    pub ahead: JoinSet<Option<World>>,
+    /// The states of the steps at the last watch. Another one is due only after they have changed.
+    pub watched_states: Vec<StepState>,
+    /// When steps were failed for the harm that they had done.
+    pub harm_found: Option<Time>,
+}
+
 pub(crate) struct ChangeRun {
     pub(super) cluster: Cluster,
     pub(super) record: Arc<ChangeRecord>,
@@ -58,6 +72,9 @@ pub(crate) struct ChangeRun {
     pub(super) keeper: TicketWriter,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
+    /// When the change began, which is before this process did if it has taken the change over.
+    pub(super) claimed: Time,
+    pub(super) watch: WatchMemory,
     pub(super) doubt: Option<UpdateIntent>,
     /// The update policies that may stand in for the services' own; each write of the ticket names them.
     pub(super) policies: Vec<TemporaryPolicy>,
@@ -73,6 +90,8 @@ pub(crate) struct ChangeRun {
     pub(super) is_unattended: bool,
     /// The orders that the ticket does not name yet.
     pressed: Vec<OperatorCommandEntry>,
+    /// The marks that the ticket does not have yet.
+    marks: Vec<(usize, StepMark)>,
     events: mpsc::UnboundedSender<ChangeEvent>,
     pub(super) log: Vec<ChangeEvent>,
 }
@@ -87,6 +106,8 @@ impl ChangeRun {
         progress: Progress,
     ) -> Self {
         Self {
+            claimed: cluster.docker.clock().now(),
+            watch: WatchMemory::default(),
             cluster,
             record: Arc::new(record),
             options,
@@ -102,6 +123,7 @@ impl ChangeRun {
             sparing_since: None,
             is_unattended: false,
             pressed: Vec::new(),
+            marks: Vec::new(),
             events,
             log: Vec::new(),
         }
@@ -169,7 +191,7 @@ impl ChangeRun {
         self.write_question().await?;
         self.take_orders();
         Ok(match direction {
-            Direction::Forward => self.progress.order.is_some() || self.progress.going_back,
+            Direction::Forward => self.progress.order.is_some() || self.progress.stops_going_forward(),
             Direction::Back => matches!(self.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs)),
         })
     }
@@ -273,6 +295,12 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
 
+    /// Records something about a step. The ticket gets the mark with the next write, which is that of the step's new state.
+    pub(super) fn add_mark(&mut self, unit: usize, mark: StepMark) {
+        self.marks.push((unit, mark));
+        self.emit(ChangeEventKind::Marked { unit, mark });
+    }
+
     /// Sets a step's state, in the ticket first.
     pub(super) async fn mark(
         &mut self,
@@ -327,6 +355,7 @@ impl ChangeRun {
         let summary = clean(&self.record.plan.summary());
         let answered = self.progress.answered.clone();
         let pressed = std::mem::take(&mut self.pressed);
+        let marks = std::mem::take(&mut self.marks);
         let policies = self.policies.clone();
         let writing = keeper.write(move |labels| {
             labels.set_question(question, summary);
@@ -334,6 +363,9 @@ impl ChangeRun {
             labels.set_policies(&policies);
             for order in pressed {
                 labels.add_order(order);
+            }
+            for (step, mark) in marks {
+                labels.add_mark(step, mark);
             }
             edit(labels);
         });

@@ -4,7 +4,9 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_to_provide};
+use pinnace_core::change::{
+    ChangeEventKind, OperatorCommand, Question, StepMark, StepPhase, TaskLine, Wait, next_to_provide,
+};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::text::problem::Problem;
@@ -132,6 +134,7 @@ pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> 
             return Ok(());
         }
         if let Some(rest) = open.iter_mut().map(|posted| posted.watch.rest.take().unwrap_or(LOOK)).min() {
+            run.read_ahead();
             pause(run, rest).await?;
         }
     }
@@ -171,8 +174,9 @@ async fn record(
         if state != StepState::Superseded {
             problem = observer.explain(run, turn, problem).await;
             if is_forward && run.record.plan.names_culprits() {
-                let at = turn.at;
-                run.write(move |labels| labels.add_failed(at)).await?;
+                run.add_mark(turn.at, StepMark::Culprit);
+            } else if !is_forward && turn.step.image().is_some() {
+                run.add_mark(turn.at, StepMark::RollbackFailed);
             }
         }
         run.fail(turn.at, problem);
@@ -329,7 +333,9 @@ impl<'a> Watch<'a> {
         match run.progress.order {
             Some(OperatorCommand::KeepAsIs) if self.asked => self.given_up(),
             Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs) => Some(WatchEnd::Interrupted),
-            _ if run.progress.going_back && self.turn.direction == Direction::Forward => Some(WatchEnd::Interrupted),
+            _ if run.progress.stops_going_forward() && self.turn.direction == Direction::Forward => {
+                Some(WatchEnd::Interrupted)
+            }
             // The console is gone and cannot answer: the next owner continues the watch.
             _ if self.asked && run.options.mode.asks && run.orders.is_closed() => {
                 run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });

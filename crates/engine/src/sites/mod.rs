@@ -90,6 +90,11 @@ impl SiteCheck {
         Self { sites, stack, services, relabelled, began: None, verification: Verification::default() }
     }
 
+    /// Gives up sooner on a site that cannot be reached, because it worked before and nothing behind it is still starting.
+    pub fn expect_answers(&mut self) {
+        self.verification.expects_answers = true;
+    }
+
     /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached. No request lasts long beyond the
     /// `deadline`.
     pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteStanding {

@@ -32,6 +32,11 @@ impl World {
         Ok(())
     }
 
+    /// Lets the next tasks of a spoiled service run again.
+    pub fn mend(&mut self, name: &str) {
+        self.spoiled.remove(name);
+    }
+
     /// Ends the running tasks of a service with an error, which their successors do not have.
     pub fn crash_once(&mut self, name: &str) -> Result<(), ApiError> {
         let running = self.tasks_of(&self.find_service(name)?.id).filter(|task| task.state == TaskState::Running);
@@ -57,6 +62,7 @@ impl World {
             .cloned()
             .or_else(|| self.connection_error(task))
             .or_else(|| self.schema_error(task))
+            .or_else(|| self.data_error(task))
     }
 
     /// Lets a task that started or ended, and all tasks that use a service, notice their surroundings.
@@ -77,7 +83,12 @@ impl World {
 
     fn try_to_serve(&mut self, id: Id) {
         let Some(task) = self.tasks.get(&id).filter(|task| task.state == TaskState::Running) else { return };
-        if self.obstacle(task).is_some() {
+        let has_obstacle = self.obstacle(task).is_some();
+        if let Some(format) = self.data_format(task) {
+            let newest = self.data_formats.entry(task.spec.name.clone()).or_default();
+            *newest = format.max(*newest);
+        }
+        if has_obstacle {
             self.plant(RETRY_TIME, Timer::LastTry(id));
         } else if let Some(task) = self.tasks.get_mut(&id) {
             task.is_listening = true;

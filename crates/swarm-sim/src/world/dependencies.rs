@@ -4,6 +4,7 @@
 //! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
 //! If that service is a server, its task migrates while it starts. With `SIM_SCHEMA=N`, any service will do, and the spec names none.
 //! With `SIM_KNOWS=N`, a task refuses to start once its own service has migrated further.
+//! With `SIM_DATA_FORMAT=N`, a task converts its service's data as it starts, and tasks with a lower N no longer start after that.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -53,6 +54,24 @@ pub(super) fn names_dependency(spec: &Spec) -> bool {
 }
 
 impl World {
+    /// Returns a variable of a task's container: that in its spec, or else that of its image.
+    pub(super) fn variable_of<'a>(&'a self, task: &'a Task, name: &str) -> Option<&'a str> {
+        variable(&task.spec, name).or_else(|| {
+            let image = self.image_of(task, task.runs.as_ref()?)?;
+            image.env.iter().find_map(|entry| entry.strip_prefix(name)?.strip_prefix('='))
+        })
+    }
+
+    pub(super) fn data_format(&self, task: &Task) -> Option<u64> {
+        self.variable_of(task, "SIM_DATA_FORMAT")?.parse().ok()
+    }
+
+    /// Returns what a task logs because a newer version has converted its data.
+    pub(super) fn data_error(&self, task: &Task) -> Option<String> {
+        let newest = self.data_formats.get(&task.spec.name)?;
+        (self.data_format(task)? < *newest).then(|| format!("FATAL unknown data format {newest}"))
+    }
+
     /// Returns what a task logs because its migration has not completed.
     pub(super) fn schema_error(&self, task: &Task) -> Option<String> {
         if let Some(known) = number(&task.spec, "SIM_KNOWS") {

@@ -79,7 +79,7 @@ impl World {
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
         // With `SIM_LOGS`, it writes that line once a second, until the time of `SIM_LOGS_LATER` has come.
-        let variable = |name| super::dependencies::variable(&task.spec, name);
+        let variable = |name| self.variable_of(task, name);
         let later = variable("SIM_LOGS_LATER").and_then(|text| text.split_once(' '));
         let later = later.and_then(|(seconds, text)| Some((seconds.parse::<Nanos>().ok()?, text)));
         if variable("SIM_LOGS").is_some() || later.is_some() {

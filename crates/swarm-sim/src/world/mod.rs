@@ -159,6 +159,8 @@ pub struct World {
     pub dependencies: BTreeMap<String, Dependency>,
     /// What the tasks of a service log as they fail, by its name.
     spoiled: BTreeMap<String, String>,
+    /// The newest data format that a task of each service has written, by the name of the service.
+    data_formats: BTreeMap<String, u64>,
     /// Paths that no node has, beside those that begin with `/nosuch`.
     pub missing_paths: BTreeSet<String>,
     /// The control plane of pgEdge, if one runs.

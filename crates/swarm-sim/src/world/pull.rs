@@ -190,7 +190,7 @@ impl World {
     }
 
     /// Finds the manifest with this digest in the repository of a task's image.
-    fn image_of(&self, task: &Task, digest: &str) -> Option<&Manifest> {
+    pub(super) fn image_of(&self, task: &Task, digest: &str) -> Option<&Manifest> {
         let named = task.spec.named.as_ref()?;
         self.registries.get(&named.host)?.repositories.get(&named.repository)?.manifests.get(digest)
     }

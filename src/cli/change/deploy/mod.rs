@@ -15,14 +15,13 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_engine::sites::NamedSites;
 
-use pinnace_core::diagnosis::log_watch::Purpose;
+use pinnace_core::diagnosis::change_watch::WatchedChange;
 use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
-use pinnace_core::swarm::Service;
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::text::fuzzy::nearest;
 use pinnace_core::world::World;
+use pinnace_engine::change_watch::ChangeWatcher;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
-use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
 
 use self::unfinished::{Earlier, Successor, Turn};
 use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
@@ -266,14 +265,14 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     if names.is_empty() {
         return Ok(Exit::Done);
     }
-    let purpose = |_: &World, service: &Service| names.contains(&service.name).then_some(Purpose::Deploy);
-    let watch = LogsWatch::begin(&session.cluster, WatchedChange::default(), purpose).await?;
-    let checks = watch.run(|wait| session.out.remark(wait)).await;
-    let blamed =
-        checks.iter().find_map(|(name, check)| Some((name, check.new_error.as_ref().filter(|error| error.is_blamed)?)));
-    let Some((name, error)) = blamed else { return Ok(Exit::Done) };
+    let watcher = ChangeWatcher::begin(&session.cluster, WatchedChange::by_other_tool(&names), None).await?;
+    let effects = watcher.run(|wait| session.out.remark(wait)).await;
+    let mut broken = effects.iter().filter(|(_, effect)| effect.is_broken());
+    let Some((name, harm)) = broken.find_map(|(name, effect)| Some((name, effect.describe_harm()?))) else {
+        return Ok(Exit::Done);
+    };
     Err(Failure {
-        message: format!("{name} still logs errors since an earlier deploy: {}", error.text),
+        message: format!("{name} has been failing since an earlier deploy: {harm}"),
         hint: format!("{} says what to do; `--on-errors report` lets the deploy pass", Command::Why(name.clone())),
         exit: Exit::Partial,
     })

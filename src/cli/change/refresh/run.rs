@@ -149,12 +149,12 @@ impl<'a> Run<'a> {
         }
 
         let entry = &self.queue.entries()[at];
-        let result = if entry.describe().is_empty() {
-            None
+        let ending = if entry.describe().is_empty() {
+            text::success(entry, &progress)
         } else {
-            Some(Box::pin(ChangeResult::read(session, &plan, progress, run, false)).await)
+            let result = Box::pin(ChangeResult::read(session, &plan, progress, run, false)).await;
+            Box::pin(text::ending(session, entry, &result)).await
         };
-        let ending = Box::pin(text::ending(session, entry, result.as_ref())).await;
         // A terminal keeps no line of the progress, so there these are the last lines anyway.
         if is_logged(session) {
             self.endings.insert(at, ending);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::change::Progress;
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::RolledBack;
@@ -10,12 +11,11 @@ use pinnace_core::plan::{Detail, Plan, Rank};
 use pinnace_core::queue::{Entry, Fate, Queue};
 use pinnace_core::reference::{ImageRef, short, without_digest};
 use pinnace_core::refresh::{self, Remark, RemarkKind};
-use pinnace_core::report::outcome::Verdict;
+use pinnace_core::report::outcome::{Verdict, effect_lines};
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{counted, join_names};
-use pinnace_core::timeline::activity::LogCheck;
 
 use super::{Asked, RefreshPlan};
 use crate::cli::change::plan_text::{self, add_note};
@@ -156,13 +156,26 @@ pub(super) fn fate(entry: &Entry) -> Document {
     document
 }
 
-/// Adds the cause of a failure to that line, and what follows from it.
-pub(super) async fn ending(session: &Session, entry: &Entry, result: Option<&ChangeResult<'_>>) -> Document {
+/// Adds to that line what the watch has seen of an update that went well.
+pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
     let mut document = fate(entry);
-    let Some(result) = result else { return document };
+    document.labelled(6, &seen(progress));
+    document
+}
+
+/// Requests that were answered are no news in the morning.
+fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
+    let mut effects = progress.effects.clone();
+    effects.values_mut().for_each(|effect| effect.requests = None);
+    effect_lines(&effects, str::to_owned).into_iter().map(|(_, text)| ("seen", text)).collect()
+}
+
+/// Adds the cause of a failure to that line, and what follows from it.
+pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResult<'_>) -> Document {
+    let mut document = fate(entry);
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
-    lines.extend(result.progress.log_checks.values().flat_map(LogCheck::bad_news).map(|news| ("log", news)));
+    lines.extend(seen(&result.progress));
     if result.outcome.verdict == Verdict::Failed {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
             (
@@ -172,7 +185,7 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: Option<&Cha
             )
         }));
     } else {
-        lines.extend(result.outcome.next.iter().map(|next| ("next", next.to_string())));
+        lines.extend(result.outcome.next.iter().map(|next| ("next", session.out.invocation.sentence(next))));
     }
     document.labelled(6, &lines);
     document

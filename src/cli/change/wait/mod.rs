@@ -6,7 +6,8 @@ mod verify;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use pinnace_core::diagnosis::log_watch::Purpose;
+use pinnace_core::change::ServiceEffect;
+use pinnace_core::diagnosis::change_watch::{Patience, WatchedChange};
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
@@ -18,14 +19,13 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
-use pinnace_core::timeline::activity::LogCheck;
 use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
-use pinnace_engine::log_watch::{LogsWatch, WatchedChange};
+use pinnace_engine::change_watch::ChangeWatcher;
 
 use self::rows::{Row, WaitEnd, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
-use super::outcome_text::add_log_checks;
+use super::outcome_text::add_effects;
 use super::planning::{self, PlanWithInput};
 use super::result::ON_ERRORS;
 use super::{apply, progress_text};
@@ -62,13 +62,13 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     let began = clock.now();
     let changed = waiting.follow().await?;
 
-    let (mut verified, mut checks) = (Vec::new(), BTreeMap::new());
+    let (mut verified, mut effects) = (Vec::new(), BTreeMap::new());
     if waiting.outcome() < WaitEnd::Open {
         let services = waiting.services(waiting.rows.keys());
         verified = verify::run(&session, &waiting.group, sites, &services, waiting.deadline, args.json).await;
         let names: Vec<String> = waiting.services(&changed).iter().map(|service| service.name.clone()).collect();
-        checks = Box::pin(check_logs(&session, &names, has_failed(&verified), args.json)).await;
-        blame_errors(&mut waiting.rows, &checks, args.on_errors);
+        effects = Box::pin(check_logs(&session, &names, has_failed(&verified), args.json)).await;
+        blame_errors(&mut waiting.rows, &effects, args.on_errors);
     }
     if !args.json {
         session.out.redraw(&Text::default());
@@ -82,7 +82,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         failures: Vec::new(),
         recorded: Vec::new(),
         rollback: serde_json::Value::Null,
-        new_errors: NewErrorEntry::all(&checks),
+        new_errors: NewErrorEntry::all(&effects),
         verified: verified.iter().map(verify::Verified::to_json).collect(),
         release: None,
     };
@@ -90,7 +90,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if outcome == WaitEnd::Done {
         release = waiting.keep(&mut report).await;
     } else {
-        let is_erring = checks.values().any(LogCheck::is_blamed);
+        let is_erring = effects.values().any(ServiceEffect::is_broken);
         let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
         let document = Box::pin(waiting.explain(outcome, rolls_back, &mut report)).await;
         // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
@@ -106,13 +106,13 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         }
     }
 
-    let ended = conclude(&args.target, outcome, &waiting.rows, &checks, is_back);
+    let ended = conclude(&args.target, outcome, &waiting.rows, &effects, is_back);
     if args.json {
         session.out.json(&report);
         return Ok(ended.verdict.into());
     }
     list_passed(&session, outcome, &waiting.rows, &verified);
-    waiting.print_log_checks(checks);
+    waiting.print_effects(effects);
     let shown = if changed.is_empty() { waiting.rows.keys().cloned().collect() } else { changed };
     let running = session.world().await.ok().and_then(|world| running_services(&world, &shown, session.out.naming()));
     let took = Some(clock.now().since(began));
@@ -259,22 +259,29 @@ impl<'a> Waiting<'a> {
         own.chain(suspects.map(|service| service.name.clone())).collect()
     }
 
-    fn print_log_checks(&self, mut checks: BTreeMap<String, LogCheck>) {
+    fn print_effects(&self, mut effects: BTreeMap<String, ServiceEffect>) {
         let mut document = Document::default();
-        checks.retain(|name, _| !self.rows.values().any(|row| row.name == *name && row.tells_error));
-        add_log_checks(&mut document, &checks, str::to_owned);
+        effects.retain(|name, _| !self.rows.values().any(|row| row.name == *name && row.tells_error));
+        add_effects(&mut document, &effects, str::to_owned);
         self.session.out.print(&document);
     }
 }
 
 /// Watches the logs of the services with these names.
-async fn check_logs(session: &Session, names: &[String], is_brief: bool, is_quiet: bool) -> BTreeMap<String, LogCheck> {
+async fn check_logs(
+    session: &Session,
+    names: &[String],
+    is_brief: bool,
+    is_quiet: bool,
+) -> BTreeMap<String, ServiceEffect> {
     if names.is_empty() {
         return BTreeMap::new();
     }
-    let purpose = |_: &World, service: &Service| names.contains(&service.name).then_some(Purpose::Deploy);
-    let watch =
-        LogsWatch::begin(&session.cluster, WatchedChange { is_brief, ..WatchedChange::default() }, purpose).await;
+    let mut change = WatchedChange::by_other_tool(names);
+    if is_brief {
+        change.patience = Patience::None;
+    }
+    let watch = ChangeWatcher::begin(&session.cluster, change.clone(), None).await;
     let tell = |wait: &str| {
         if !is_quiet {
             progress_text::tell(session, wait);
@@ -282,7 +289,7 @@ async fn check_logs(session: &Session, names: &[String], is_brief: bool, is_quie
     };
     match watch {
         Ok(watch) => watch.run(tell).await,
-        Err(fault) => LogsWatch::not_begun(names, &fault),
+        Err(fault) => ChangeWatcher::not_begun(&change, &fault),
     }
 }
 
@@ -291,7 +298,7 @@ fn conclude(
     target: &str,
     outcome: WaitEnd,
     rows: &BTreeMap<ServiceId, Row>,
-    checks: &BTreeMap<String, LogCheck>,
+    effects: &BTreeMap<String, ServiceEffect>,
     is_back: bool,
 ) -> Outcome {
     let first = rows.values().next().map_or(target, |row| &row.name);
@@ -301,8 +308,9 @@ fn conclude(
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
         WaitEnd::Erring => {
             let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes it";
-            let instead = checks.get(first).and_then(|check| check.instead_of_undo(first));
-            Outcome { next: vec![instead.unwrap_or(undo), ON_ERRORS.into()], ..Outcome::erring("deploy", first) }
+            let effect = effects.get(first).cloned().unwrap_or_default();
+            let next = vec![effect.instead_of_undo(first).unwrap_or(undo), ON_ERRORS.into()];
+            Outcome { next, ..Outcome::broke("deploy", first, &effect) }
         }
         WaitEnd::Failed if !is_back && !rows.is_empty() && rows.values().all(|row| row.is_halted) => {
             Outcome::halted("deploy")

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use pinnace_core::change::ServiceEffect;
 use pinnace_core::change::Wait;
 use pinnace_core::rollout::awaited::Standing;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::command::Command;
 use pinnace_core::time::{Time, span};
-use pinnace_core::timeline::activity::LogCheck;
 
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
@@ -68,17 +68,22 @@ pub(super) enum Probed {
 }
 
 /// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
-pub(super) fn blame_errors(rows: &mut BTreeMap<ServiceId, Row>, checks: &BTreeMap<String, LogCheck>, chosen: OnErrors) {
+pub(super) fn blame_errors(
+    rows: &mut BTreeMap<ServiceId, Row>,
+    effects: &BTreeMap<String, ServiceEffect>,
+    chosen: OnErrors,
+) {
     let outcome = match chosen {
         OnErrors::Fail => WaitEnd::Erring,
         OnErrors::RollBack => WaitEnd::Failed,
         OnErrors::Report => return,
     };
     for row in rows.values_mut() {
-        let error = checks.get(&row.name).and_then(|check| check.new_error.as_ref());
-        if let Some(error) = error.filter(|error| error.is_blamed) {
+        if let Some(harm) =
+            effects.get(&row.name).filter(|effect| effect.is_broken()).and_then(ServiceEffect::describe_harm)
+        {
             row.outcome = outcome;
-            row.text = error.describe();
+            row.text = harm;
             row.tells_error = true;
         }
     }

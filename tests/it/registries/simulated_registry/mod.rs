@@ -235,6 +235,7 @@ async fn referrers_by_type() {
         let subject = Some(about.clone());
         let (platforms, runs_on, behaviour) = (None, Vec::new(), Behaviour::default());
         let manifest = Manifest {
+            env: Vec::new(),
             digest: Arc::clone(&name),
             media_type: OCI_MANIFEST,
             body,

@@ -181,7 +181,8 @@ async fn a_lowered_limit_behind_an_error_is_rolled_back_by_the_printed_command()
         assert_eq!(said.contains("`pinnace rollback shop_api --last-deploy"), is_blamed, "{said}");
         assert!(said.contains(&format!("memory 256 MiB → {mib} MiB")), "{said}");
         if is_blamed {
-            incident.swarm.at("node-1").run(&["rollback", API, "--last-deploy"]).await.exit(0);
+            // The simulated error goes on, whatever the limit is.
+            incident.swarm.at("node-1").run(&["rollback", API, "--last-deploy"]).await.exit(5);
             assert!(incident.swarm.spec(API).await.contains(&(256 << 20).to_string()));
         }
     }

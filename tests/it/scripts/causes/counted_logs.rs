@@ -168,11 +168,11 @@ async fn the_console_does_not_call_a_useless_rollback_done() {
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
-    desk.wait("the end", 60, |text| text.contains("still logs errors") && text.contains("its errors go on")).await;
+    desk.wait("the end", 60, |text| text.contains("is still failing") && text.contains("its errors go on")).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_watch_of_the_logs_holds_up_no_second_fix() {
+async fn one_key_ends_the_watch_of_the_logs_for_a_second_fix() {
     let incident = Incident::of_failed_orders(FAILED_ORDERS).await;
     let mut desk = Desk::configured(&incident.swarm.at("node-1").given, (120, 40), "");
     desk.wait("the error", 10, |text| text.contains("affected paths fail")).await;
@@ -181,8 +181,8 @@ async fn the_watch_of_the_logs_holds_up_no_second_fix() {
     desk.press("a");
     desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
     desk.press("esc d");
-    desk.wait("the second plan", 3, |text| text.contains("Redeploy") && text.contains("a apply")).await;
-    desk.press("a");
+    desk.wait("the second plan", 3, |text| text.contains("Redeploy") && text.contains("E ends that")).await;
+    desk.press("E");
     desk.wait("the second change", 5, |text| text.contains("Redeploy") && text.contains("PROGRESS")).await;
 }
 

@@ -147,7 +147,8 @@ async fn a_server_is_blamed_if_it_stops_but_not_for_the_timing_of_its_deploy() {
         pass(120).await;
         let advice = incident.advice().await;
         assert!(advice[1].starts_with(command), "{advice:?}");
-        incident.follow_advice().await.exit(0);
+        // The simulated error goes on, whatever becomes of Redis.
+        incident.follow_advice().await.exit(if stops { 5 } else { 0 });
     }
 }
 

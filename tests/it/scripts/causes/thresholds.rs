@@ -145,6 +145,15 @@ async fn an_old_error_passes_unless_it_has_grown_tenfold() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_path_that_mostly_worked_and_now_always_fails_has_a_new_error() {
+    for (before, origin) in
+        [("4000 POST /orders 500", ", since its deploy"), ("500 POST /orders 500", "older than its deploy")]
+    {
+        has_origin(&[(&[ORDERS, before], 4000), (&[FAILED_ORDERS], 30)], origin).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_log_is_not_checked_if_its_three_minutes_have_over_100_000_lines() {
     // That makes 90,000 and 108,000 lines.
     for (lines, expected) in [(&["2 ."][..], Value::Null), (&["2 .", "10 ."], json!([DOCS]))] {

@@ -86,6 +86,9 @@ async fn an_old_version_that_refuses_the_new_schema_leads_forward() {
     };
     let (_swarm, operator) = deployed(&file("1", "run")).await;
     let said = deploy(&operator, &file("2", "exit-after:5:137"), &[]).await.exit(5);
-    says(&said, &["and so did the rollback of shop_web", "pinnace why shop_web", "deploy a fixed new one"]);
+    says(
+        &said,
+        &["and so did the rollback of shop_web, which runs the newer version again", "may have converted the data"],
+    );
     deploy(&operator, &file("3", "run"), &[]).await.exit(0);
 }

@@ -48,7 +48,7 @@ async fn a_red_fix_does_not_lead_back_to_the_broken_build() {
 #[ignore = "needs docker"]
 async fn what_is_no_firm_evidence_is_shown_and_fails_no_deploy() {
     for (variables, words) in [
-        (["SIM_LOGS=POST /orders 403", "A=1"], "refuses requests that it used to serve"),
+        (["SIM_LOGS=POST /orders 403", "SIM_LOGS_EVERY=1000 GET /help 200"], "refuses requests that it used to serve"),
         (["SIM_LOGS=POST /orders 201", "SIM_LOGS_EVERY=1000 ERROR no rates"], "its new tasks log an error: no rates"),
         (["SIM_LOGS=POST /orders 500", "SIM_LOGS_EVERY=1000 ERROR the bank answered 503"], "the bank answered 503"),
     ] {

@@ -41,6 +41,20 @@ async fn a_site_decides_whether_a_deploy_stays() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
+async fn an_outage_is_not_waited_out_once_the_servers_have_passed_their_health_checks() {
+    let checked = |tag, status| {
+        let mut web = answering(tag, status)["web"].clone();
+        web["healthcheck"] = json!({ "test": "true", "interval": "1s" });
+        json!({ "web": web })
+    };
+    let (swarm, operator) = deployed(&checked("1", 200)).await;
+    let said = deploy(&operator, &checked("2", 503), &[&verify()]).await.exit(1);
+    says(&said, &["status 503, after 30 s"]);
+    assert_eq!(tag(&swarm, "web").await, "1");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
 async fn a_site_is_asked_also_if_nothing_changes_or_all_is_new() {
     let operator = swarm(&[], "").at("node-1");
     for _ in 0..2 {
@@ -174,7 +188,10 @@ async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
         assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
         if exit == 5 {
             says(&said, &["logs errors since then", "`pinnace rollback shop#2"]);
-            says(&deploy(&operator, &site("2", variables), flags).await.exit(5), &["still logs errors"]);
+            says(
+                &deploy(&operator, &site("2", variables), flags).await.exit(5),
+                &["has been failing since an earlier deploy"],
+            );
             operator.run(&["rollback", "shop#2"]).await.exit(0);
             assert_eq!(tag(&swarm, "web").await, "1");
         }

@@ -227,7 +227,7 @@ async fn the_handover_has_the_cause_of_a_failed_change_once_and_status_has_drift
     let status = operator.run(&["status", "shop_worker"]).await.exit(0);
     assert!(status.out.contains(&format!("drifted from its pin, {}", image("shop/worker:2.8.1"))), "{}", status.out);
     let hint: Vec<_> = status.err.split('`').nth(1).unwrap().split(' ').skip(1).take(3).collect();
-    operator.run(&hint).await.exit(0);
+    assert!(operator.run(&hint).await.exit(5).has("shop_api: still failing"));
     assert!(operator.run(&["status", "shop_worker", "--json"]).await.json()["services"][0]["drifted_from"].is_null());
 }
 

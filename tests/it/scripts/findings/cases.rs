@@ -317,6 +317,16 @@ const IMAGES: &[Case] = &[
         fine: "",
         ..CASE
     },
+    Case {
+        code: "old-image-gone",
+        weight: "warning",
+        group: "solo",
+        world: "[[image]]\nref = 'r.example:5000/solo:1'\nsalt = '1'\n[[image]]\nref = 'r.example:5000/solo:2'\nsalt = '2'\n\
+            [[service]]\nname = 'solo'\nimage = 'r.example:5000/solo:1'\npinned = true\n[[gone]]\nref = 'r.example:5000/solo:1'\n",
+        pins: "image = 'r.example:5000/solo:2'\n",
+        at: At::Plan,
+        ..CASE
+    },
     Case { code: "runs-by-tag", weight: "info", group: "shop", at: At::Images, fine: "", ..CASE },
     // Content of the image.
     Case {

@@ -117,7 +117,7 @@ async fn the_policy_of_a_failed_rollback_is_not_restored_at_the_cost_of_a_task()
     pass(400).await;
     meddle(&swarm, "web", |spec| spec["Labels"]["com.docker.at"] = json!("2"));
     let (operator, before) = (swarm.at("node-1"), spec(&swarm, "web").await);
-    let said = roll_back(&operator, &["web", "--to", "crash", "--ack"]).await.exit(5);
+    let said = roll_back(&operator, &["web", "--to", "crash", "--ack", "--on-failure", "stop"]).await.exit(5);
     assert!(said.out.contains("still has a temporary update policy"), "{}", said.out);
     pass(60).await;
     assert_eq!(healthy(&swarm, "web").await.len(), 5);

@@ -20,11 +20,12 @@ mod words;
 
 pub use attribution::Attribution;
 pub use logged_errors::has_own_errors;
-pub(super) use logged_errors::may_be_behind;
+pub(super) use logged_errors::{has_proxy_image, is_passed_on, may_be_behind};
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may_undo_last_deploy};
 pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};
 pub use symptom::{Symptom, short_error};
+pub(crate) use words::{AFTER_CONVERSION, CONVERTED_DATA};
 
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;

@@ -65,6 +65,13 @@ fn open<'a>(
             let history = world.history(&GroupKey::of(service));
             wants.extend(unread(history, history.newest().into_iter()));
         }
+        // The change that made its last update says whether that was a rollback, and how the other version fared.
+        let history = world.history(&GroupKey::of(service));
+        let last_update = service.last_update().unwrap_or_default();
+        wants.extend(unread(
+            history,
+            history.newest_first().filter(|entry| entry.may_have_gone_back() && entry.ticket.was_open_at(last_update)),
+        ));
         if let Some(task) = trouble.failures.first().filter(|task| task.lacked_its_image()) {
             let (image, public) = (facts.image(&task.image), FactQuery::Public(task.image.to_string()));
             wants.extend((!image.answered()).then(|| FactQuery::Image(task.image.to_string())));

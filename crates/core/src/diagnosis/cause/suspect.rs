@@ -82,7 +82,10 @@ impl<'a> Suspect<'a> {
     }
 
     pub(super) fn is_deploy(&self) -> bool {
-        matches!(self.cause, Cause::Deploy(_) | Cause::FirstDeploy | Cause::EarlierRevision)
+        matches!(
+            self.cause,
+            Cause::Deploy(_) | Cause::FirstDeploy | Cause::FailedRollback { .. } | Cause::EarlierRevision
+        )
     }
 }
 
@@ -122,6 +125,11 @@ pub(super) enum Cause<'a> {
     Deploy(Deploy<'a>),
     /// It has failed since it was created.
     FirstDeploy,
+    /// A rollback from a version that crashed to one that used to work, and that now crashes too.
+    FailedRollback {
+        newer: &'a str,
+        older: &'a str,
+    },
     /// A revision that it no longer has.
     EarlierRevision,
     Service(UsedService<'a>),

@@ -8,7 +8,7 @@ use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
-use crate::reference::{ImageRef, same, short};
+use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::{Availability, Database, Node, NodeState, ServiceMode};
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -19,6 +19,10 @@ use crate::time::{Time, span};
 use crate::timeline::limits::FIRST_FAILURE;
 use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::Exposure;
+
+pub(crate) const CONVERTED_DATA: &str = "the newer version may have converted the data";
+/// Neither of the two versions is advised, because both crash.
+pub(crate) const AFTER_CONVERSION: &str = "deploy a fixed newer version, or restore a backup for the older one";
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,
@@ -98,6 +102,11 @@ impl Trouble<'_> {
             Cause::Deploy(ref deploy) => self.own_deploy(deploy, suspect.link),
             Cause::FirstDeploy => Worded::new(SuspectKind::Deploy, name, "its own spec or image", self.read_log())
                 .because("It has failed from its first task."),
+            Cause::FailedRollback { newer, older } => {
+                let (newer, older) = apart(newer, older);
+                Worded::new(SuspectKind::Deploy, name, CONVERTED_DATA, advice(AFTER_CONVERSION))
+                    .because(format!("{newer} crashed, and {older} has crashed too since the rollback."))
+            }
             Cause::EarlierRevision => {
                 let other = self.failures.first().filter(|task| !same(&task.image, self.service.image()));
                 let text = other.map_or_else(

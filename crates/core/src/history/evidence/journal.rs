@@ -1,7 +1,7 @@
 //! What changes and recorded deploys show.
 
 use super::Clues;
-use crate::change::{ChangeState, OperatorCommand};
+use crate::change::{ChangeState, OperatorCommand, StepMark};
 use crate::finding::Code;
 use crate::history::past::Past;
 use crate::history::{CandidateSource, Revision};
@@ -23,6 +23,7 @@ impl Clues<'_> {
             self.found.push(Clue::seen(last.at));
         }
         self.found.extend(journal_says(past, timeline, image));
+        self.found.extend(failed_in_rollback(past, timeline, image));
         self.found.extend(created_with(past, image));
         // Each step says how the image that it found had fared. The engine forgets failed tasks.
         for JournaledStep { entry, step, .. } in past.history().steps() {
@@ -137,6 +138,17 @@ fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<
     lacked
 }
 
+/// Returns the failure of an image that the newest of some changes restored after its update had failed.
+fn failed_in_rollback(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
+    let change =
+        past.history().updates_of(&past.service.id).filter(|change| !change.image.keeps_image()).find(|change| {
+            same(text, &change.image.from.image)
+                && change.entry.ticket.labels.has_mark(change.at, StepMark::RollbackFailed)
+        })?;
+    let is_by_program = matches!(timeline.fault(text, change.began()), None | Some(Fault::Program));
+    is_by_program.then(|| Clue::failed_change(change.entry.ticket.written))
+}
+
 /// Returns whether a change failed at this step, which changed nothing but the image.
 fn failed_by_image(change: &ServiceChange<'_>) -> bool {
     let ServiceChange { entry, plan, at, step, state, .. } = *change;
@@ -151,7 +163,7 @@ fn failed_by_image(change: &ServiceChange<'_>) -> bool {
     }
     // A rollback that nobody ordered leaves services that were failing before. Of a change that the operator took back or left in
     // part, a step can have failed on its way back.
-    let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
+    let is_kept = |(at, step): (usize, &Step)| match entry.spec_state(at) {
         StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
         state => matches!(state, StepState::Untouched | StepState::RolledBack),
     };

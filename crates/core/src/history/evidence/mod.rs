@@ -1,11 +1,13 @@
 //! Gathers the clues about a service's images and revisions, from its timeline and the journal.
 
+mod failed_builds;
 mod journal;
 mod outages;
 mod provenance;
 pub(super) mod revisions;
 mod rolled_back;
 
+pub use failed_builds::FailedBuilds;
 pub(crate) use outages::Outages;
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};

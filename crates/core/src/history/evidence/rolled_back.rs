@@ -104,6 +104,10 @@ impl RolledBack {
         Self(words.into_iter().filter_map(|(image, word)| Some((ImageRef::parse(image).ok()?, word?))).collect())
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Looks for an image: by digest if both are known, since a tag may have been built again.
     pub fn find(&self, image: &ImageRef, digest: Option<&Digest>) -> Option<Reversal> {
         let found = self.0.iter().find(|(back, _)| match back.digest.as_ref().zip(digest) {

@@ -388,7 +388,7 @@ fn is_about_host(query: &FactQuery, host: &str) -> bool {
 /// What follows from the answers and the configuration.
 impl Facts {
     /// Returns the digest that a reference names, if it has one, or if its registry or the engine said it.
-    pub(crate) fn digest(&self, reference: &str) -> Option<Digest> {
+    pub fn digest(&self, reference: &str) -> Option<Digest> {
         let said = || self.image(reference).known().or_else(|| self.engine(reference).known());
         digest_of(reference).or_else(|| Some(said()?.digest.clone()))
     }

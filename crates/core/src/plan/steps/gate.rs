@@ -133,7 +133,7 @@ impl Step {
     }
 
     /// Returns whether it restarts a member of a cluster, which a gate then waits for.
-    pub(crate) fn is_member(&self) -> bool {
+    pub fn is_member(&self) -> bool {
         self.image().is_some() && (self.members().next().is_some() || self.labelled_members().next().is_some())
     }
 

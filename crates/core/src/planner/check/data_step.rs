@@ -19,6 +19,10 @@ pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'sta
     if is_postgres(service) { Some(Product::postgresql()) } else { Product::of_image(image) }
 }
 
+fn has_versioned_data(product: &Product, service: &Service) -> bool {
+    product.data_step.is_some() || (product.has_dump_formats() && service.keeps_data())
+}
+
 /// An image that a service had, beside the image under check.
 pub(super) struct Comparison<'a> {
     case: &'a ImageCheckInput<'a>,
@@ -52,11 +56,12 @@ impl OneWay {
         let comparison = Comparison::with(case, service, service.image())?;
         let product = comparison.common_product()?;
         let (older, newer) = comparison.versions(product);
-        Self::between(product, older?, newer?)
+        Self::between(product, service, older?, newer?)
     }
 
-    fn between(product: &Product, older: Version, newer: Version) -> Option<Self> {
-        product.data_step.as_ref()?.is_one_way(&older, &newer).then_some(Self { product: product.name, older, newer })
+    fn between(product: &Product, service: &Service, older: Version, newer: Version) -> Option<Self> {
+        let is_one_way = has_versioned_data(product, service) && product.is_one_way(&older, &newer);
+        is_one_way.then_some(Self { product: product.name, older, newer })
     }
 }
 
@@ -119,7 +124,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn common_product(&self) -> Option<&'static Product> {
-        if self.products_that_differ().is_some() { None } else { self.product() }
+        self.product().filter(|old| Product::of_image(self.case.image).is_none_or(|new| new.name == old.name))
     }
 
     fn crossing(&self) -> Option<Crossing> {
@@ -176,15 +181,20 @@ impl<'a> Comparison<'a> {
 
     /// Returns whether the descriptions of the images can say something about the data.
     pub(crate) fn may_hold_data(&self) -> bool {
-        self.named_product().into_iter().chain(self.mounted_products()).any(|product| product.data_step.is_some())
+        self.named_product()
+            .into_iter()
+            .chain(self.mounted_products())
+            .any(|product| has_versioned_data(product, self.service))
     }
 
     /// Returns whether both tags have all the numbers that decide about the data.
     fn is_decided_by_tags(&self) -> bool {
-        let Some((product, step)) = self.named_product().and_then(|it| Some((it, it.data_step.as_ref()?))) else {
-            return false;
+        let Some(product) = self.named_product() else { return false };
+        let is_exact = |version: Version| match &product.data_step {
+            Some(step) => step.is_decided_by(&version),
+            None => version.numbers().len() >= 2,
         };
-        let decides = |image| product.named_version(image, None).is_some_and(|version| step.is_decided_by(&version));
+        let decides = |image| product.named_version(image, None).is_some_and(is_exact);
         decides(&self.before) && decides(self.case.image)
     }
 }
@@ -202,7 +212,7 @@ pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fin
 fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     let product = comparison.common_product()?;
     let (newer, older) = comparison.versions(product);
-    let OneWay { product, older, newer } = OneWay::between(product, older?, newer?)?;
+    let OneWay { product, older, newer } = OneWay::between(product, comparison.service, older?, newer?)?;
     let message = format!("{product} {newer} has started here; {older} will likely refuse its data");
     let hint = format!("restore a backup that {older} made, or stay on {newer} or later");
     comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))

@@ -2,8 +2,9 @@
 
 use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
-use crate::history::{Reversal, RolledBack, evidence, failed_here};
-use crate::reference::same;
+use crate::history::{FailedBuilds, Reversal, RolledBack, evidence, failed_here};
+use crate::image::registry::Facts;
+use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, member_of};
 use crate::text::{Hint, join_names};
 use crate::timeline::Workload;
@@ -37,8 +38,7 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found.into_iter().map(|finding| finding.service_hint(Hint::earlier_failure)).collect()
 }
 
-/// Warns about an image that fails now in another service of the swarm, or failed before in another instance of the same
-/// database. A service in which the image itself ran well or failed has better evidence.
+/// Warns about an image that fails now in another service of the swarm, or that failed or was rolled back in one. A service in which the image itself ran well or failed has better evidence.
 pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     let is_it = |image: &str| texts.iter().any(|text| same(text, image));
@@ -54,7 +54,11 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         GroupKind::Database => case.world.members(case.group).filter(|other| has_failed(case, &texts, other)).collect(),
         _ => Vec::new(),
     };
-    if failing.is_empty() && failed.is_empty() {
+    let remembered = failed_in_others(case.world, case.facts, case.image, |other| {
+        // That service gets a finding of its own.
+        case.services.iter().all(|own| own.id != other.id)
+    });
+    if failing.is_empty() && failed.is_empty() && remembered.is_empty() {
         return Vec::new();
     }
     case.each(|service| {
@@ -66,7 +70,12 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             return None;
         }
         let keeps_ending = |other: &&Service| case.world.state(&other.id) == HealthState::Restarting;
+        let others: Vec<&Service> = remembered.iter().map(|(other, _)| *other).collect();
         let (verb, others) = match failing.as_slice() {
+            [] if failed.is_empty() && remembered.iter().any(|(_, how)| *how == Reversal::Replaced) => {
+                ("failed before", &others)
+            }
+            [] if failed.is_empty() => ("was rolled back", &others),
             [] => ("failed before", &failed),
             all if all.iter().all(keeps_ending) => ("keeps ending with exit code 0", &failing),
             _ => ("fails now", &failing),
@@ -76,6 +85,18 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         let hint = "find the reason in the logs of that service first, or pin another image";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FailsElsewhere, message, hint))
     })
+}
+
+/// Lists the services in which a build has failed or was rolled back.
+pub(super) fn failed_in_others<'a>(
+    world: &'a World,
+    facts: &Facts,
+    image: &ImageRef,
+    is_other: impl Fn(&Service) -> bool,
+) -> Vec<(&'a Service, Reversal)> {
+    let mut found = FailedBuilds::of(world, image).warning_services(image, facts.digest(&image.text).as_ref());
+    found.retain(|(service, _)| is_other(service));
+    found
 }
 
 /// Returns the texts by which services may name the image: as written, and with its digest if that is known.
@@ -111,10 +132,8 @@ fn name_in(group: &GroupKey, service: &Service) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::registry::Facts;
     use crate::pins::PinDoc;
     use crate::planner::check::image_check_input::ImageCheckReason;
-    use crate::reference::ImageRef;
     use crate::sample;
     use crate::swarm::{COMPONENT, DATABASE, DB_NODE, ServiceMode, Task, TaskState, UpdateState, UpdateStatus};
     use crate::world::Observation;

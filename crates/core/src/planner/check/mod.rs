@@ -12,6 +12,7 @@ pub mod image_check_input;
 mod image_content;
 mod images_by_pin;
 pub(crate) mod local_images;
+mod lost_images;
 mod newer_release;
 pub(super) mod nodes;
 pub(crate) mod old_passwords;
@@ -49,7 +50,7 @@ use images_by_pin::pinned_images;
 pub(crate) use room::ReplacementOrder;
 
 use crate::finding::{Finding, Severity};
-use crate::history::{in_force, unread};
+use crate::history::{FailedBuilds, in_force, unread};
 use crate::image::failure;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, base_verdict, is_answered};
 use crate::pinning::ImageOrigin;
@@ -68,10 +69,11 @@ pub(super) struct Checked {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 12] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 13] = [
     decisions::check,
     docker_traps::check,
     file_images::check,
+    lost_images::check,
     nodes::check,
     other_changes::check,
     other_stacks::check,
@@ -183,6 +185,7 @@ pub(super) fn edit_queries(
                 wants.extend(versions::queries(&case, service));
                 wants.extend(data_step::queries_beyond_tags(&case, service));
             }
+            wants.extend(FailedBuilds::queries(world, image));
             let named: BTreeSet<_> = pinned.services.iter().map(|service| doc.rules_for(group, service).base).collect();
             for named in named {
                 wants.extend(image_wants(image, named.as_deref(), facts));

@@ -1,5 +1,6 @@
 //! What failed in a deploy is a spec, and not its image alone: the same image with the missing variable is another try.
 
+use super::failures::failed_in_others;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{DockerRollback, Reversal, RolledBack};
 use crate::plan::{ProposedService, ServiceFate, StepState};
@@ -27,7 +28,10 @@ fn changes_all_that_fail(input: &Inputs<'_>, draft: &Draft<'_>, image: &str) -> 
     let is_changed = |service: &Service| {
         draft.proposed(input).any(|proposed| proposed.after.id == service.id && proposed.fate != ServiceFate::Unchanged)
     };
-    input.world.crashing().filter(|service| same(service.image(), image)).all(is_changed)
+    let is_unchanged = |service: &Service| !is_changed(service);
+    let has_failed_elsewhere = ImageRef::parse(image)
+        .is_ok_and(|image| !failed_in_others(input.world, input.facts, &image, is_unchanged).is_empty());
+    !has_failed_elsewhere && input.world.crashing().filter(|service| same(service.image(), image)).all(is_changed)
 }
 
 /// Returns whether a service has never had the proposed spec. A person who rolled the image back may have seen any fault.

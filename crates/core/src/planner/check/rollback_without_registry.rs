@@ -4,11 +4,11 @@
 use super::local_images::{confirmed, is_on_no_node, whereabouts};
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::history::{evidence, landings, ran_here};
-use crate::image::registry::LookupError;
 use crate::image::registry::lookup_diagnosis::failure;
+use crate::image::registry::{Facts, LookupError};
 use crate::planner::check::image_check_input::ImageCheckInput;
 use crate::reference::ImageRef;
-use crate::swarm::Service;
+use crate::swarm::{GroupKey, Service};
 use crate::text::command::Flag;
 use crate::world::World;
 
@@ -34,11 +34,8 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     if let Some(local) = super::local_images::assess(case, service) {
         return local;
     }
-    let lands = landings(case.world, case.group, service, &case.image.text);
-    let lands = confirmed(lands, case.world, case.facts, &case.image.text);
     let ran = case.image.digest.is_some() && ran_here(case.world, service, &case.image.text);
-    let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
-    let is_gone = why.is_missing() && !cached;
+    let is_gone = why.is_missing() && !is_on_all_nodes(case.world, case.facts, case.group, service, case.image);
     let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
     let may_be_cached = (ran || has_copy(case.world, service, case.image)) && !is_gone;
     if !is_last_hope && !may_be_cached {
@@ -47,6 +44,18 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
     let hint = "use " + Flag::Unverified + " to continue without the registry";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
+}
+
+/// True if every node that may get a task of a service has run an image, and so needs no registry for it.
+pub(super) fn is_on_all_nodes(
+    world: &World,
+    facts: &Facts,
+    group: &GroupKey,
+    service: &Service,
+    image: &ImageRef,
+) -> bool {
+    let nodes = confirmed(landings(world, group, service, &image.text), world, facts, &image.text);
+    !nodes.is_empty() && nodes.iter().all(|node| node.ran)
 }
 
 fn is_previous(service: &Service, image: &ImageRef) -> bool {
@@ -74,10 +83,8 @@ pub fn reason(image: &ImageRef, why: &LookupError) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::image::registry::Facts;
     use crate::planner::check::image_check_input::ImageCheckReason;
     use crate::sample;
-    use crate::swarm::GroupKey;
     use crate::swarm::{Task, TaskState};
     use crate::world::{Observation, World};
 

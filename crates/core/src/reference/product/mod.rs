@@ -40,6 +40,8 @@ pub struct Product {
     majors: RangeInclusive<u64>,
     /// The change of version that changes the data; `None` if none is known to need care.
     pub(crate) data_step: Option<DataStep>,
+    /// The versions that introduced a new format of its dump. A newer server reads all older dumps, and an older one refuses a newer dump.
+    dump_formats: &'static [[u64; 2]],
     /// Set if its indexes depend on how the C library sorts text.
     pub(crate) sorts_by_c_library: bool,
 }
@@ -121,6 +123,21 @@ impl Product {
     /// Returns PostgreSQL, for a service that its labels make one.
     pub(crate) fn postgresql() -> &'static Self {
         &POSTGRESQL
+    }
+
+    /// True if `old` refuses the data once `new` has started on it.
+    pub(crate) fn is_one_way(&self, old: &Version, new: &Version) -> bool {
+        // A tag such as `7` may stand for any minor version, so only the major versions on both sides are certain.
+        let series =
+            |version: &Version, unknown| [version.major(), version.numbers().get(1).copied().unwrap_or(unknown)];
+        let has_new_dump =
+            self.dump_formats.iter().any(|first| series(old, u64::MAX) < *first && *first <= series(new, 0));
+        has_new_dump || self.data_step.as_ref().is_some_and(|step| step.is_one_way(old, new))
+    }
+
+    /// True if only the format of its dump depends on its version. Without a volume, such a product is a cache.
+    pub(crate) fn has_dump_formats(&self) -> bool {
+        !self.dump_formats.is_empty()
     }
 
     fn keeps_data_in(&self, mount_target: &str) -> bool {
@@ -220,7 +237,7 @@ impl DataStep {
     }
 
     /// Returns whether `old` refuses the data once `new` has started on it.
-    pub(crate) fn is_one_way(&self, old: &Version, new: &Version) -> bool {
+    fn is_one_way(&self, old: &Version, new: &Version) -> bool {
         // A server that is too new for the data does not touch it.
         if old.compare(new).is_ge() || self.skipped(old, new).is_some() {
             return false;

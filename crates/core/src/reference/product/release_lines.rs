@@ -1,6 +1,6 @@
 //! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
 
-use super::{DataStep, Product};
+use super::Product;
 use crate::reference::ImageRef;
 use crate::reference::tag::Version;
 
@@ -116,26 +116,21 @@ impl ReleaseLines {
     }
 }
 
-/// Returns the rules of a product, with its versions in an image's tag and in another one.
-fn versions(
-    product: &'static Product,
-    image: &ImageRef,
-    tag: &str,
-) -> Option<(&'static DataStep, [Option<Version>; 2])> {
+/// Returns the versions of a product in an image's tag and in another one.
+fn versions(product: &Product, image: &ImageRef, tag: &str) -> [Option<Version>; 2] {
     let other = ImageRef { tag: Some(tag.to_owned()), ..image.clone() };
-    Some((product.data_step.as_ref()?, [image, &other].map(|image| product.named_version(image, None))))
+    [image, &other].map(|image| product.named_version(image, None))
 }
 
 /// Returns whether another tag of an image's repository names a version that changes the data.
 pub(crate) fn changes_data(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
-    match versions(product, image, tag) {
-        Some((step, [Some(old), Some(new)])) => step.separates(&old, &new),
-        Some((_, [old, new])) => old != new,
-        None => false,
-    }
+    product.data_step.as_ref().is_some_and(|step| match versions(product, image, tag) {
+        [Some(old), Some(new)] => step.separates(&old, &new),
+        [old, new] => old != new,
+    })
 }
 
 /// Returns whether an image refuses its data after an update to another tag of its repository.
 pub(crate) fn is_one_way(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
-    matches!(versions(product, image, tag), Some((step, [Some(old), Some(new)])) if step.is_one_way(&old, &new))
+    matches!(versions(product, image, tag), [Some(old), Some(new)] if product.is_one_way(&old, &new))
 }

@@ -15,6 +15,7 @@ const DATABASE: Product = Product {
     version_marker: None,
     majors: 1..=30,
     data_step: None,
+    dump_formats: &[],
     sorts_by_c_library: false,
 };
 
@@ -248,6 +249,9 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/redis", "/bitnami/redis"],
         default_directories: &["/data", "/var/lib/redis", "/bitnami/redis/data"],
         directory_settings: &["--dir"],
+        version_variables: &["REDIS_VERSION"],
+        // RDB versions 8 to 13.
+        dump_formats: &[[4, 0], [5, 0], [7, 0], [7, 2], [7, 4], [8, 6]],
         ..DATABASE
     },
     Product {
@@ -256,6 +260,8 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/bitnami/valkey"],
         default_directories: &["/data", "/bitnami/valkey/data"],
         directory_settings: &["--dir"],
+        version_variables: &["VALKEY_VERSION"],
+        dump_formats: &[[9, 0]],
         ..DATABASE
     },
     Product {

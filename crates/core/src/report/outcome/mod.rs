@@ -1,12 +1,14 @@
 //! How a change ended, and what the operator can do next. Verbs and the console only lay it out.
 
+mod effects;
 mod next;
 mod running;
 
 use std::collections::BTreeSet;
 
-use crate::change::{ChangeState, Progress};
-use crate::plan::{NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
+use crate::change::{ChangeState, Harm, Progress, ServiceEffect, StepMark, StepProgress};
+use crate::finding::Code;
+use crate::plan::{ImageStep, NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
 use crate::swarm::Naming;
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -16,6 +18,7 @@ use crate::text::{clean, join_names};
 use crate::timeline::Surplus;
 use crate::timeline::limits::RECENT;
 
+pub use effects::effect_lines;
 pub use running::{running, running_services};
 
 /// The most services that a sentence names.
@@ -69,8 +72,13 @@ impl Outcome {
         Self::new(Verdict::NeedsAttention, headline, Some(remove))
     }
 
-    pub fn erring(noun: &str, service: &str) -> Self {
-        Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} logs errors since then"), None)
+    pub fn broke(noun: &str, service: &str, effect: &ServiceEffect) -> Self {
+        let harm = match effect.harm {
+            Some(Harm::Crashes(_)) => "keeps crashing",
+            Some(Harm::Refusals { .. }) => "refuses its requests",
+            Some(Harm::Errors) | None => "logs errors",
+        };
+        Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} {harm} since then"), None)
     }
 
     /// Nothing fails, but the rest of the update waits for an operator.
@@ -104,11 +112,16 @@ impl EndedChange<'_> {
             Verdict::NeedsAttention if let Some(job) = self.repeated_job().map(|at| &self.plan.steps[at]) => {
                 return Outcome::repeats(noun, &job.name, &job.named(naming));
             }
-            Verdict::NeedsAttention if let Some((service, _)) = self.progress.erring_service() => {
-                Outcome::erring(noun, &self.named(service, naming)).headline
+            Verdict::NeedsAttention
+                if let Some(service) = self.left_failing().filter(|_| self.state != Some(ChangeState::Done)) =>
+            {
+                format!("the {noun} was rolled back, but {} is failing", self.plan.name_service(service, naming))
             }
-            Verdict::NeedsAttention if let Some(service) = self.progress.unrepaired_service() => {
-                format!("the {noun} is applied, but {} still logs errors", self.named(service, naming))
+            Verdict::NeedsAttention if let Some((service, effect)) = self.progress.broken_service() => {
+                Outcome::broke(noun, &self.plan.name_service(service, naming), effect).headline
+            }
+            Verdict::NeedsAttention if let Some(service) = self.left_failing() => {
+                format!("the {noun} is applied, but {} is still failing", self.plan.name_service(service, naming))
             }
             Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
             Verdict::Done => Outcome::done().headline,
@@ -118,6 +131,14 @@ impl EndedChange<'_> {
             _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
             Verdict::Undone if self.has_rolled_back() => format!("the {noun} was rolled back"),
             Verdict::Undone => format!("the {noun} was called off"),
+            Verdict::Failed | Verdict::Partial if let Some(at) = self.returned() => {
+                let name = self.plan.steps[at].named(naming);
+                if self.plan.is_rollback() {
+                    format!("the rollback failed, so {name} runs the newer version again")
+                } else {
+                    format!("the {noun} failed, and so did the rollback of {name}, which runs the newer version again")
+                }
+            }
             Verdict::Failed => self.describe_failure(),
             Verdict::Partial => self.describe_partial(naming),
         };
@@ -129,31 +150,60 @@ impl EndedChange<'_> {
             None if self.progress.held().is_some() && self.progress.lost.is_none() => Verdict::Held,
             None => Verdict::Unfinished,
             Some(ChangeState::Done) if self.repeated_job().is_some() => Verdict::NeedsAttention,
-            Some(ChangeState::Done) if self.progress.erring_service().is_some() => Verdict::NeedsAttention,
-            Some(ChangeState::Done) if self.progress.unrepaired_service().is_some() => Verdict::NeedsAttention,
+            Some(ChangeState::Done) if self.left_failing().is_some() => Verdict::NeedsAttention,
             Some(ChangeState::Done) if self.progress.is_too_early() => Verdict::TooEarly,
             Some(ChangeState::Done) => Verdict::Done,
             Some(_) if self.only_sites_fail_as_before() => Verdict::NeedsAttention,
             Some(_) if self.edits_left().next().is_some() => Verdict::Partial,
+            Some(ChangeState::RolledBackByUser) if self.left_failing().is_some() => Verdict::NeedsAttention,
             Some(ChangeState::RolledBackByUser) => Verdict::Undone,
             Some(_) => Verdict::Failed,
         }
     }
 
-    /// Returns the name by which a service is shown. It has no step if only a job of the change has touched it.
-    pub fn named(&self, service: &str, naming: Naming) -> String {
-        let step = self.plan.steps.iter().find(|step| step.name == service);
-        step.map_or_else(|| clean(service), |step| step.named(naming))
+    /// Returns a service that the change broke or has failed to repair.
+    fn left_failing(&self) -> Option<&str> {
+        self.progress.broken_service().map(|(name, _)| name).or(self.progress.unrepaired_service())
     }
 
     fn repeated_job(&self) -> Option<usize> {
         self.progress.steps.iter().position(|step| step.repeats)
     }
 
-    /// Returns the step of a deploy whose earlier revision no longer works, if nothing else is left of the deploy.
-    fn failed_rollback(&self) -> Option<usize> {
-        let [(at, _)] = self.edits_left().collect::<Vec<_>>()[..] else { return None };
-        (self.plan.deploys_file() && !self.plan.goes_back() && self.progress.not_back.contains(&at)).then_some(at)
+    /// True if a step was rolled back to a version that used to work, and that version crashed.
+    fn has_old_version_crashed(&self, at: usize) -> bool {
+        let (step, own) = (&self.plan.steps[at], &self.progress.steps[at]);
+        if step.image().is_none_or(ImageStep::keeps_image) {
+            false
+        } else if self.plan.is_rollback() {
+            own.has_target_crashed && !step.undoes_rollback() && !self.plan.finds(Code::FailedHere, &step.name)
+        } else {
+            own.has_origin_crashed && own.marks.contains(&StepMark::RollbackFailed)
+        }
+    }
+
+    /// Returns a step whose service crashes with the old version and with the new one.
+    fn failed_both_ways(&self) -> Option<usize> {
+        let has_failed_twice = |(at, step): &(usize, &Step)| {
+            let has_new_failed = !self.plan.is_rollback() || step.image().is_some_and(|image| image.fared.failed);
+            self.progress.state(*at) == StepState::Failed
+                && has_new_failed
+                && !step.is_member()
+                && self.has_old_version_crashed(*at)
+        };
+        self.plan.active().find(has_failed_twice).map(|(at, _)| at)
+    }
+
+    /// Returns a step whose rollback failed, so that its service runs the newer version again.
+    pub(crate) fn returned(&self) -> Option<usize> {
+        let has_returned = |step: &StepProgress| {
+            if self.plan.is_rollback() {
+                step.state == StepState::RolledBack && step.failure.is_some() && !step.is_refused
+            } else {
+                step.state == StepState::Done && step.has_returned()
+            }
+        };
+        self.progress.steps.iter().position(has_returned)
     }
 
     fn only_sites_fail_as_before(&self) -> bool {
@@ -194,8 +244,12 @@ impl EndedChange<'_> {
         let has_failed = self.progress.steps.iter().any(|step| step.failure.is_some());
         if has_failed && self.plan.kind == PlanKind::Redeploy {
             format!("the {noun} failed")
-        } else if let Some(at) = self.failed_rollback() {
-            format!("the {noun} failed, and so did the rollback of {}", self.plan.steps[at].named(naming))
+        } else if let Some(at) = self.failed_both_ways().filter(|_| self.plan.is_rollback()) {
+            format!("the rollback failed: {} crashes with both versions", self.plan.steps[at].named(naming))
+        } else if let Some(at) =
+            self.progress.not_back.first().filter(|_| self.edits_left().count() == 1 && !self.plan.goes_back())
+        {
+            format!("the {noun} failed, and so did the rollback of {}", self.plan.steps[*at].named(naming))
         } else if has_failed {
             format!("the {noun} failed, and is partly applied: {}", self.what_is_left(naming))
         } else {

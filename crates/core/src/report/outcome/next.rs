@@ -1,6 +1,8 @@
 //! What an operator can do once a change has stopped.
 
 use super::{EndedChange, Verdict};
+use crate::change::ServiceEffect;
+use crate::diagnosis::cause::{AFTER_CONVERSION, CONVERTED_DATA};
 use crate::plan::{NodeAction, PlanKind, Target};
 use crate::text::Hint;
 use crate::text::command::{Command, Flag};
@@ -12,23 +14,33 @@ impl EndedChange<'_> {
             Verdict::Unfinished => self.finish(),
             Verdict::Undone | Verdict::TooEarly => Vec::new(),
             _ if self.is_replaced() => Vec::new(),
-            Verdict::Partial if let Some(at) = self.failed_rollback() => {
-                vec![
-                    self.see_cause(at),
-                    "if the old version cannot start after a migration, deploy a fixed new one".into(),
-                ]
+            Verdict::Partial if let Some(at) = self.failed_both_ways() => {
+                vec![self.see_cause(at), format!("{CONVERTED_DATA}: {AFTER_CONVERSION}").into()]
+            }
+            Verdict::Failed | Verdict::Partial if let Some(at) = self.returned() => {
+                let backup = format!("{CONVERTED_DATA}, so the old version may need a backup from before the update");
+                vec![if self.has_old_version_crashed(at) { backup.into() } else { self.see_cause(at) }]
             }
             Verdict::NeedsAttention if let Some(next) = self.after_errors() => vec![next],
             Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => self.after_end(verdict),
         }
     }
 
-    /// Returns what to do about logged errors, unless undoing the change ends them.
+    /// Returns what to do about a service that still fails, unless undoing the change repairs it.
     fn after_errors(&self) -> Option<Hint> {
-        match self.progress.erring_service() {
-            Some((service, check)) => check.instead_of_undo(service),
-            None => Some(Command::Why(self.progress.unrepaired_service()?.to_owned()) + " has more details"),
+        let details = Command::Why(self.left_failing()?.to_owned()) + " has more details";
+        match self.progress.broken_service() {
+            Some((service, effect)) if self.can_be_undone() && self.progress.has_way_back(self.plan) => {
+                effect.instead_of_undo(service)
+            }
+            Some((service, effect)) => effect.instead_of_undo(service).or(Some(details)),
+            None => Some(details),
         }
+    }
+
+    /// To undo a rollback would bring back what failed, and a restart cannot be undone.
+    fn can_be_undone(&self) -> bool {
+        !self.plan.goes_back() && self.plan.kind != PlanKind::Redeploy && !self.plan.is_irreversible()
     }
 
     fn after_end(&self, verdict: Verdict) -> Vec<Hint> {
@@ -38,9 +50,7 @@ impl EndedChange<'_> {
             self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
         next.extend(failed.filter(|at| !plan.steps[*at].verifies()).map(|at| self.see_cause(at)));
 
-        // The way back from a rollback would bring what failed, and a restart has none.
-        let can_be_undone = !plan.goes_back() && plan.kind != PlanKind::Redeploy && !plan.is_irreversible();
-        if can_be_undone && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
+        if self.can_be_undone() && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
             let is_drain = plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain));
             let effect = if is_drain { " ends the drain, and moves no task back" } else { " undoes it" };
             next.push(Command::Undo(plan.change_name()) + effect);
@@ -60,6 +70,10 @@ impl EndedChange<'_> {
 
     fn see_cause(&self, at: usize) -> Hint {
         let step = &self.plan.steps[at];
+        let is_victim = |(name, effect): &(&str, &ServiceEffect)| *name != step.name && effect.culprits.contains(&at);
+        if let Some((victim, _)) = self.progress.broken_service().filter(is_victim) {
+            return Command::Logs(victim.to_owned()) + " shows how that service failed";
+        }
         let is_created = step.creates_service() && self.progress.carries(at);
         if matches!(step.target(), Target::Nothing) && !is_created && !step.only_watches() {
             Command::Status(Some(self.plan.group.to_string())) + " shows the stack"

@@ -53,8 +53,8 @@ impl Outdated {
 
     fn obstacle(&self, subject: Subject<'_>, offer: &Offer, build: Option<&Build>) -> Option<(Obstacle, String)> {
         let Subject { service, rolled_back, world, facts, .. } = subject;
-        if let Some(reversal) = offer.reversal(rolled_back, facts) {
-            return Some((Obstacle::WentBack, reversal.to_owned()));
+        if let Some(reversal) = offer.build(facts).and_then(|(image, digest)| rolled_back.find(&image, digest)) {
+            return Some((Obstacle::WentBack, reversal.describe().to_owned()));
         }
         let known = facts.image(&offer.image).known();
         let platforms = known.map(|fact| &fact.platforms).or(build.map(|build| &build.platforms));
@@ -79,12 +79,12 @@ impl Outdated {
 }
 
 impl Offer {
-    /// Says how it went back in a service, if it did.
-    pub(crate) fn reversal(&self, rolled_back: &RolledBack, facts: &Facts) -> Option<&'static str> {
+    /// Returns the image and the digest by which its build is recognized. A local build is known by its id.
+    pub(crate) fn build<'a>(&'a self, facts: &'a Facts) -> Option<(ImageRef, Option<&'a Digest>)> {
         let id = self.digest.as_ref().filter(|_| self.is_local).map(Digest::as_str);
         let image = ImageRef::parse(id.unwrap_or(&self.image)).ok()?;
         let digest = self.digest.as_ref().or_else(|| facts.head(&self.image).known());
-        Some(rolled_back.find(&image, digest.filter(|_| !self.is_local))?.describe())
+        Some((image, digest.filter(|_| !self.is_local)))
     }
 
     /// Returns what a sentence calls it.

@@ -3,7 +3,6 @@
 //! Every judgement is about a span of time, never about a number of lines, so that traffic does not change it. All of it is kept in
 //! memory only.
 
-mod check;
 mod counts;
 mod logged_error;
 mod onset;
@@ -18,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use check::{LogCheck, NewError, Repair, RepairEnd};
 pub use counts::Period;
 use counts::{Counts, start_of_second, total};
 pub use logged_error::LoggedError;

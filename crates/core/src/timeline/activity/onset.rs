@@ -43,6 +43,8 @@ impl ErrorOnset {
 
 fn was_logged(error: &LoggedError, stretch: Stretch) -> bool {
     match (error.requests, stretch.requests) {
+        // A path that mostly worked and now always fails has a new fault, whatever made it fail now and then.
+        (Some(now), Some(then)) if now.failed == now.all && 2 * then.failed < then.all => false,
         (Some(now), Some(then)) if then.failed > 0 => then.failed * now.all * GROWTH > now.failed * then.all,
         _ => stretch.errors > 0,
     }

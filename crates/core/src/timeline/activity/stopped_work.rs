@@ -17,6 +17,8 @@ pub(crate) enum StoppedWork {
         count: usize,
         /// How many were served in the span before.
         served: usize,
+        /// When the first of them came.
+        since: Time,
         is_since_deploy: bool,
     },
     Silent {
@@ -33,6 +35,7 @@ pub(crate) enum StoppedWork {
 struct Refusals {
     route: Route,
     count: usize,
+    since: Time,
     last_served: Option<Time>,
 }
 
@@ -51,6 +54,22 @@ impl Activity {
         self.refusals(now).any(|refusals| refusals.last_served.is_none()) || self.silence_since_start(now).is_some()
     }
 
+    /// True if it has only refused a path that the old tasks mostly served in the span before `end`.
+    pub(crate) fn refuses_former_route(&self, old: &Self, end: Time) -> bool {
+        let count = |log: &Self, period, event| log.total_of(period, |other| other == event);
+        self.counts.keys().any(|event| {
+            let Event::Request(route, Answer::Refused) = *event else { return false };
+            let (span, served) = (Period::ending(end, SPAN), Event::Request(route, Answer::Served));
+            count(self, Period::ALWAYS, served) == 0
+                && count(old, span, served) >= EXPECTED * (count(old, span, *event) + 1)
+        })
+    }
+
+    /// True if it has served a request in a period, other than a health check.
+    pub(crate) fn has_served(&self, period: Period) -> bool {
+        self.total_of(period, |event| event.is_visit() && matches!(event, Event::Request(_, Answer::Served))) > 0
+    }
+
     fn refusals(&self, now: Time) -> impl Iterator<Item = Refusals> {
         self.counts.iter().filter_map(move |(event, refused)| {
             let Event::Request(route, Answer::Refused) = *event else { return None };
@@ -59,12 +78,13 @@ impl Activity {
             let since = last_served.map(|at| at.after(Duration::from_secs(1))).max(Some(now.before(SPAN)))?;
             let seconds = refused.within(Period::since(since));
             let count = total(seconds);
-            (seconds.len() >= RECURRING && count >= EXPECTED).then_some(Refusals { route, count, last_served })
+            let since = seconds.first()?.at;
+            (seconds.len() >= RECURRING && count >= EXPECTED).then_some(Refusals { route, count, since, last_served })
         })
     }
 
     fn refused(&self, refusals: &Refusals, before: Option<(&Self, Time)>, now: Time) -> Option<StoppedWork> {
-        let Refusals { route, count, last_served } = *refusals;
+        let Refusals { route, count, since, last_served } = *refusals;
         let (log, end) = last_served.map(|at| (self, at)).or(before)?;
         let span = Period::ending(end, SPAN);
         let [served, refused] = [Answer::Served, Answer::Refused]
@@ -78,6 +98,7 @@ impl Activity {
             request,
             count,
             served,
+            since,
             is_since_deploy: last_served.is_none(),
         })
     }

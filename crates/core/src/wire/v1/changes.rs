@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::change::Progress;
+use crate::change::{Harm, NewError, Progress, ServiceEffect};
 use crate::diagnosis::Diagnosis;
 use crate::plan::Plan;
 use crate::swarm::{ChangeId, Comparison};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
-use crate::timeline::activity::{LogCheck, NewError};
 use crate::wire::without_spec_hashes;
 
 /// How a change has ended.
@@ -29,6 +28,7 @@ pub struct ChangeOutput<'a> {
     /// How the canary of a held change compares.
     pub comparison: Option<&'a Comparison>,
     pub repairs: Vec<RepairEntry<'a>>,
+    pub broken: Vec<BrokenEntry<'a>>,
     #[serde(flatten)]
     pub deploy: Option<DeployOutput<'a>>,
 }
@@ -76,7 +76,27 @@ pub struct StepTime<'a> {
     pub seconds: Option<f64>,
 }
 
-/// What became of the errors that a change was to end.
+/// A service that worked before a change, and that the change broke.
+#[derive(Clone, Debug, Serialize)]
+pub struct BrokenEntry<'a> {
+    pub service: &'a str,
+    /// `crashes`, `errors` or `refusals`.
+    pub kind: &'static str,
+    pub text: String,
+}
+
+impl<'a> BrokenEntry<'a> {
+    fn of((service, effect): (&'a String, &ServiceEffect)) -> Option<Self> {
+        let kind = match effect.harm.as_ref()? {
+            Harm::Crashes(_) => "crashes",
+            Harm::Errors => "errors",
+            Harm::Refusals { .. } => "refusals",
+        };
+        Some(Self { service, kind, text: effect.describe_harm()? })
+    }
+}
+
+/// What became of the trouble that a service had before a change.
 #[derive(Clone, Debug, Serialize)]
 pub struct RepairEntry<'a> {
     pub service: &'a str,
@@ -144,8 +164,8 @@ impl<'a> ChangeOutput<'a> {
         outcome: &'static str,
         diagnoses: &'a [(String, Diagnosis)],
     ) -> Self {
-        let repairs = progress.log_checks.iter().filter_map(|(service, check)| {
-            let repair = check.repair.as_ref()?;
+        let repairs = progress.effects.iter().filter_map(|(service, effect)| {
+            let repair = effect.repair.as_ref()?;
             Some(RepairEntry { service, result: repair.end.into(), text: &repair.text })
         });
         let mut all = Self {
@@ -158,6 +178,7 @@ impl<'a> ChangeOutput<'a> {
             steps: Vec::new(),
             comparison: None,
             repairs: repairs.collect(),
+            broken: progress.effects.iter().filter_map(BrokenEntry::of).collect(),
             deploy: None,
         };
         for (planned, step) in plan.steps.iter().zip(&progress.steps) {
@@ -184,16 +205,16 @@ impl<'a> ChangeOutput<'a> {
 }
 
 impl NewErrorEntry {
-    /// `checks` are by the names of their services.
-    pub fn all(checks: &BTreeMap<String, LogCheck>) -> Vec<Self> {
-        let errors = checks.iter().filter_map(|(service, check)| {
-            let NewError { text, count, is_compared, is_blamed, requests, job } = check.new_error.clone()?;
+    /// `effects` are by the names of their services.
+    pub fn all(effects: &BTreeMap<String, ServiceEffect>) -> Vec<Self> {
+        let errors = effects.iter().filter_map(|(service, effect)| {
+            let NewError { text, count, is_compared, requests, job, .. } = effect.new_error.clone()?;
             Some(Self {
                 service: service.clone(),
                 text,
                 count,
                 compared: is_compared,
-                blamed: is_blamed,
+                blamed: effect.harm == Some(Harm::Errors),
                 requests,
                 job,
             })

@@ -67,6 +67,7 @@ impl SpecEditor for ImageStep {
     async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         let Turn { at, step, direction } = turn;
         if direction == Direction::Back
+            || run.progress.steps[at].has_returned()
             || step.action != StepAction::Update
             || self.unchecked.is_some()
             || run.record.plan.deploy.is_some()
@@ -137,7 +138,8 @@ impl SpecEditor for ImageStep {
         prepared: &Preparation,
     ) -> Result<Option<PacedUpdate>, Problem> {
         let source = prepared.source.as_ref();
-        let update = match (turn.direction, turn.step.canary()) {
+        let update = match (turn.direction, turn.step.canary().filter(|_| !run.progress.steps[turn.at].has_returned()))
+        {
             (Direction::Forward, Some(canary)) => now.held(self, source, canary.tasks),
             (Direction::Forward, None) => now.update(self, turn.direction, source, self.pace, &run.policies),
             (Direction::Back, _) => now.update(self, turn.direction, source, now.pace_back(self), &run.policies),

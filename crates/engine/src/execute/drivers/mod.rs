@@ -12,7 +12,7 @@ mod spec_edit;
 
 use crate::execute::watch::{Posted, converge};
 use async_trait::async_trait;
-use pinnace_core::change::{OpenQuestion, OperatorCommand, Question, taken_with};
+use pinnace_core::change::{OpenQuestion, OperatorCommand, Question, StepMark, taken_with};
 use pinnace_core::journal::UpdateIntent;
 use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
 
@@ -82,6 +82,9 @@ impl ChangeRun {
         let mut posted = Vec::new();
         for at in together {
             let turn = Turn { at, step: &record.plan.steps[at], direction };
+            if direction == Direction::Back && self.progress.steps[at].is_serving() && !record.plan.is_rollback() {
+                self.add_mark(at, StepMark::StayedUp);
+            }
             let begun = driver(turn.step).begin(self, turn).await?;
             if begun.is_none() && self.undoes_wave(turn) {
                 posted.retain(|posted: &Posted<'_>| posted.watch.turn.step.is_job());

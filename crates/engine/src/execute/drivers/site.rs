@@ -2,13 +2,13 @@
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase, Wait};
+use pinnace_core::diagnosis::change_watch::Patience;
 use pinnace_core::plan::{GateWait, Step, StepState};
 use pinnace_core::rollout::{Convergence, may_route};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
 use super::{Begun, Driver};
-use crate::execute::log_checks::Confirmation;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 use crate::sites::{SiteCheck, SiteStanding};
@@ -25,8 +25,14 @@ impl Driver for SiteDriver {
         run.mark(turn.at, StepState::Updating, None).await?;
         let plan = &run.record.plan;
         let servers = plan.active().filter(|(_, step)| step.rolls_out() && !step.is_job());
-        let services = servers.filter_map(|(_, step)| Some(step.service()?.id.clone())).collect();
-        let check = SiteCheck::new(sites, plan.group.name.clone(), services, relabelled(run, turn.step));
+        let servers: Vec<&Step> = servers.map(|(_, step)| step).collect();
+        let services = servers.iter().filter_map(|step| Some(step.service()?.id.clone())).collect();
+        let relabelled = relabelled(run, turn.step);
+        let mut check = SiteCheck::new(sites, plan.group.name.clone(), services, relabelled);
+        let are_ready = servers.iter().all(|step| step.expects.is_checked || !step.settles());
+        if are_ready && relabelled.is_none() && !turn.step.expects.was_failing {
+            check.expect_answers();
+        }
         Ok(Some(Posted { watch: Watch::begin(run, turn), observer: Box::new(check) }))
     }
 }
@@ -81,7 +87,7 @@ impl Observer for SiteCheck {
             SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
         };
         // The rollback is about to stop the tasks that may say why.
-        Box::pin(run.check_logs(Confirmation::Skipped)).await;
+        Box::pin(run.watch_services(Patience::None)).await;
         Some(end)
     }
 

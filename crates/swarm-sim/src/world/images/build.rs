@@ -213,6 +213,7 @@ impl Repository {
             platforms: draft.platforms,
             runs_on: draft.runs_on,
             behaviour: Behaviour::of(&recipe.behaviour).unwrap_or_default(),
+            env: recipe.config.env.clone(),
             has_command: !recipe.config.cmd.is_empty() || !recipe.config.entrypoint.is_empty(),
             subject: None,
         };

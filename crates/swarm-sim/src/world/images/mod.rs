@@ -34,6 +34,8 @@ pub struct Manifest {
     /// Platforms that the image really supports, as `linux/amd64`.
     pub runs_on: Vec<String>,
     pub behaviour: Behaviour,
+    /// The image's environment variables, as `NAME=value`.
+    pub env: Vec<String>,
     /// True if the image has a command or an entry point.
     pub has_command: bool,
     /// The digest in `subject`, which makes this manifest a referrer.

@@ -153,8 +153,8 @@ impl<'a> ChangeView<'a> {
         if !progress.trouble.is_empty() {
             self.say(StyleRole::Waiting, &format!("◔ {}", clean(&progress.trouble)), &mut lines);
         }
-        if !progress.awaited_in_logs.is_empty() {
-            self.say(StyleRole::Waiting, &format!("◔ {}", clean(&progress.awaited_in_logs)), &mut lines);
+        if !progress.awaited.is_empty() {
+            self.say(StyleRole::Waiting, &format!("◔ {}", clean(&progress.awaited)), &mut lines);
         }
         lines
     }

@@ -186,6 +186,7 @@ impl Choices {
             Source::Tag(at) => {
                 !matches!(self.tags.all[*at].here, Some(ImageRunState::Failed | ImageRunState::Failing))
                     && !self.tags.rolled_back.contains_key(at)
+                    && !self.tags.failed_elsewhere.contains_key(at)
             }
             Source::Keyword | Source::Typed => false,
         })

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::diagnosis::cause::way_before_last_deploy;
 use pinnace_core::history::rebuilt::local_name;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
-use pinnace_core::history::{self, RollbackTarget, TargetSearch, evidence, failed_here};
+use pinnace_core::history::{self, FailedBuilds, RollbackTarget, TargetSearch, evidence, failed_here};
 use pinnace_core::image::registry::tags::{
-    self, CandidateInput, CommitTags, Coverage, DateReach, ProposalInput, ProposedImage, TagCandidate,
+    self, CandidateInput, CommitTags, Coverage, DateReach, ImageRunState, ProposalInput, ProposedImage, TagCandidate,
 };
 use pinnace_core::image::registry::{Build, FactQuery, Facts, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, covers};
@@ -28,6 +28,8 @@ pub(super) struct TagList {
     pub all: Vec<TagCandidate>,
     /// The images that were rolled back in the services, by their index in `all`.
     pub rolled_back: BTreeMap<usize, RollbackDecision>,
+    /// The images that failed or were rolled back in another service, by their index, each with the name of that service.
+    pub failed_elsewhere: BTreeMap<usize, String>,
     /// The proposal that the word `manifest` stands for here.
     pub keyword: Option<ProposedImage>,
     /// Set if the registry has listed all its tags.
@@ -62,6 +64,7 @@ impl TagList {
             true
         });
         self.rolled_back.clear();
+        self.failed_elsewhere.clear();
         self.keyword = None;
     }
 }
@@ -134,10 +137,25 @@ impl<'a> CoveredServices<'a> {
         found
     }
 
+    /// What an image has done in the services themselves is better evidence, so only the images that they never had are listed.
+    fn failed_elsewhere(&self, cluster: &ClusterState, all: &[TagCandidate]) -> BTreeMap<usize, String> {
+        let builds = self.runs.first().map(|image| FailedBuilds::of(&cluster.world, image)).unwrap_or_default();
+        let is_new = |image: &TagCandidate| matches!(image.here, None | Some(ImageRunState::Moved));
+        let find = |image: &TagCandidate| {
+            let digest = image.digest.clone().or_else(|| cluster.facts.digest(&image.text));
+            let found = builds.warning_services(&ImageRef::parse(&image.text).ok()?, digest.as_ref());
+            let (other, _) = found.into_iter().find(|(other, _)| self.services.iter().all(|own| own.id != other.id))?;
+            Some(other.name.clone())
+        };
+        let untried = all.iter().enumerate().filter(|(_, image)| !builds.is_empty() && is_new(image));
+        untried.filter_map(|(at, image)| Some((at, find(image)?))).collect()
+    }
+
     /// Returns the queries for what is known of the images that ran in the services.
     pub(crate) fn history_queries(&self, cluster: &ClusterState) -> BTreeSet<FactQuery> {
         let of = |service: &&Service| history::queries(&cluster.world, self.group, service, &cluster.facts);
-        self.services.iter().flat_map(of).collect()
+        let failed_builds = self.runs.first().map(|image| FailedBuilds::queries(&cluster.world, image));
+        self.services.iter().flat_map(of).chain(failed_builds.unwrap_or_default()).collect()
     }
 
     /// Returns the name of the services' component in the version manifest.
@@ -195,6 +213,7 @@ impl<'a> CoveredServices<'a> {
             facts: &cluster.facts,
         });
         list.rolled_back = self.rolled_back(cluster, &list.all);
+        list.failed_elsewhere = self.failed_elsewhere(cluster, &list.all);
         list.is_complete = names.is_some_and(|tags| !tags.cut);
         list.are_commits = list.all.iter().all(|image| commit_in(&image.tag).is_some());
         list.digits = digits_apart(list.all.iter().map(|image| image.tag.as_str()));

@@ -179,6 +179,9 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                 Some(ImageRunState::Failed) => said(StyleRole::Failing, "✖ failed here"),
                 Some(ImageRunState::Now) => said(StyleRole::Accent, "● runs now"),
                 _ if tags.rolled_back.contains_key(at) => said(StyleRole::Warning, "! rolled back"),
+                _ if let Some(other) = tags.failed_elsewhere.get(at) => {
+                    (StyleRole::Warning, format!("! failed in {}", clean(other)))
+                }
                 Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
                 Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
                 None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),

@@ -21,16 +21,19 @@ use crate::world::{Undo, World};
 /// The programs whose images are proxies, whatever format their access logs have.
 const PROXIES: [&str; 7] = ["nginx", "traefik", "caddy", "haproxy", "envoy", "varnish", "proxy"];
 
-/// Returns whether an error is failed requests that a proxy has only passed on.
-pub(super) fn is_passed_on(world: &World, service: &Service, error: &LoggedError) -> bool {
-    let has_proxy_image = ImageRef::parse(service.image()).is_ok_and(|image| {
+pub(crate) fn has_proxy_image(service: &Service) -> bool {
+    ImageRef::parse(service.image()).is_ok_and(|image| {
         let name = image.repository().rsplit('/').next().unwrap_or_default();
         name.split(['-', '_']).any(|word| PROXIES.contains(&word))
-    });
+    })
+}
+
+/// Returns whether an error is failed requests that a proxy has only passed on.
+pub(crate) fn is_passed_on(world: &World, service: &Service, error: &LoggedError) -> bool {
     let has_proxy_log = world.running_log(&service.id).is_some_and(|log| log.is_of_proxy);
     // A proxy that logs a reason of its own, such as a loop of rewrites, has not passed anything on.
     let has_own_reason = error.explained.is_some() && !error.words.topic.is_about_peer();
-    error.requests.is_some() && (has_proxy_image || has_proxy_log) && !has_own_reason
+    error.requests.is_some() && (has_proxy_image(service) || has_proxy_log) && !has_own_reason
 }
 
 /// Lists the services to which one may pass requests, the likeliest first. A proxy is often in a stack of its own.

@@ -22,7 +22,7 @@ use crate::timeline::activity::{ErrorOnset, LoggedError};
 use crate::timeline::limits::{RECENT, SETTLED, SLACK, USUAL_START};
 use crate::world::{Undo, UnknownHost, World};
 
-pub(crate) use self::backends::may_be_behind;
+pub(crate) use self::backends::{has_proxy_image, is_passed_on, may_be_behind};
 
 impl<'a> Attribution<'a> {
     /// `None` unless a running task of the service keeps logging an error.

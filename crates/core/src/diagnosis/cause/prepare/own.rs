@@ -4,13 +4,12 @@ use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
 use crate::diagnosis::cause::trouble::{Trouble, was_failing};
-use crate::history::Past;
-use crate::history::ran_here;
+use crate::history::{Past, failed_here, ran_here};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, TaskState, UpdateState};
 use crate::time::Time;
 use crate::timeline::RunState;
-use crate::timeline::limits::{FIRST_FAILURE, USUAL_START, time_to_outlive};
+use crate::timeline::limits::{FIRST_FAILURE, SLACK, USUAL_START, time_to_outlive};
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -70,6 +69,7 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, lacks_memor
     let written = trouble.deploy.as_ref().map(|deploy| deploy.at).or(trouble.service.created)?;
     Some(DeployFacts {
         deploy: trouble.deploy.clone(),
+        failed_rollback: failed_rollback(trouble),
         fate: fate(trouble),
         start: start(trouble, written),
         began: trouble.began,
@@ -85,6 +85,23 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, lacks_memor
         unproven_image: unproven_image(trouble),
         has_survivors: !trouble.survivors().is_empty(),
     })
+}
+
+fn failed_rollback<'a>(trouble: &Trouble<'a>) -> Option<(&'a str, &'a str)> {
+    let Trouble { world, service, .. } = *trouble;
+    let crashes = trouble.failures.first().is_some_and(|task| task.exited_with_error() && service.is_revision_of(task));
+    if !crashes || !trouble.health.state.is_trouble() || service.previous.is_none() {
+        return None;
+    }
+    let past = Past::of(world, service);
+    let rollback = past.deploys.first().filter(|deploy| deploy.rollback.is_some())?;
+    let (newer, older) = rollback.images()?;
+    let has_lasted =
+        trouble.timeline.runs.iter().any(|run| run.has_lasted && run.task.created >= Some(rollback.at.before(SLACK)));
+    let is_from_start =
+        !has_lasted && (trouble.began.is_forgotten || trouble.began.at.since(rollback.at) < FIRST_FAILURE);
+    let may_have_worked = trouble.passed_monitor() && trouble.fails_within_monitor();
+    (is_from_start && !may_have_worked && failed_here(world, service, newer)).then_some((newer, older))
 }
 
 /// Returns when a service got the image that its last edit kept, unless a task has lasted with it or Docker completed its rollout.

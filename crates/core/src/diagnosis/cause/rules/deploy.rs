@@ -52,6 +52,8 @@ pub(in crate::diagnosis::cause) enum Pointer {
 pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     /// `None` if the service has had no deploy since it was created.
     pub deploy: Option<Deploy<'a>>,
+    /// The images before and after a rollback, if the first one crashed and the second one has not worked since.
+    pub failed_rollback: Option<(&'a str, &'a str)>,
     pub fate: Fate,
     pub start: Start,
     pub began: Beginning,
@@ -71,6 +73,11 @@ pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
 
 impl<'a> DeployFacts<'a> {
     pub fn suspect(&self) -> Option<Suspect<'a>> {
+        if let Some((newer, older)) =
+            self.failed_rollback.filter(|_| !self.topic.is_about_peer() && !self.has_survivors)
+        {
+            return Some(Suspect::new(Cause::FailedRollback { newer, older }, Link::FailedFromFirstTask));
+        }
         match &self.deploy {
             None if self.has_survivors || !self.failed_from_first_task() => None,
             None => Some(Suspect {

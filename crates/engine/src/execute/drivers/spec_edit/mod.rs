@@ -195,9 +195,10 @@ async fn begin<'a, K: SpecEditor>(
 
 /// Marks a step that ended before it changed anything.
 pub(crate) async fn not_posted(run: &mut ChangeRun, turn: Turn<'_>, end: WatchEnd) -> Result<(), LeaseLost> {
+    let is_first_try = turn.direction == Direction::Forward && !run.progress.steps[turn.at].has_returned();
     let (problem, state) = match end {
         WatchEnd::Superseded(problem) => (problem, StepState::Superseded),
-        WatchEnd::Failed(problem) if turn.direction == Direction::Forward => (problem, StepState::RolledBack),
+        WatchEnd::Failed(problem) if is_first_try => (problem, StepState::RolledBack),
         WatchEnd::Failed(problem) => (problem, StepState::Failed),
         _ => return Ok(()),
     };

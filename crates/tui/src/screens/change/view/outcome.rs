@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::{ChangeState, Question};
+use pinnace_core::change::{ChangeState, NewsKind, Question};
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::plan::{NodeAction, Plan, Step, StepService, StepState};
-use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
+use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, effect_lines, running};
 use pinnace_core::rollout::contradiction_note;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Naming, Service, ServiceMode, Task, TaskState};
@@ -68,13 +68,13 @@ impl<'a> ChangeView<'a> {
             other => other,
         };
         self.say(role, &format!("{sign} {}", instruction(&clean(headline))), lines);
-        for (service, check) in &progress.log_checks {
-            for news in check.good_news() {
-                self.say(StyleRole::Text, &clean(&format!("{service}: {news}")), lines);
-            }
-            for news in check.bad_news() {
-                self.say(StyleRole::Warning, &clean(&format!("{service}: {news}")), lines);
-            }
+        for (kind, text) in effect_lines(&progress.effects, str::to_owned) {
+            let role = match kind {
+                NewsKind::Good => StyleRole::Text,
+                NewsKind::Doubtful => StyleRole::Warning,
+                NewsKind::Bad => StyleRole::Failing,
+            };
+            self.say(role, &text, lines);
         }
         if state != ChangeState::Done
             && let Some(plan) = self.seen.plan

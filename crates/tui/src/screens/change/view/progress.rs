@@ -1,6 +1,8 @@
 //! How far a change is: the last column of each step, and the bar in the title.
 
-use pinnace_core::change::{ChangeAdvance, StepPhase, StepProgress, TaskLine, WHOLE, Wait, replaced_tasks};
+use pinnace_core::change::{
+    ChangeAdvance, ChangeState, StepPhase, StepProgress, TaskLine, WHOLE, Wait, replaced_tasks,
+};
 use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState};
 use pinnace_core::swarm::TaskState;
 use pinnace_core::text::sanitize::clean;
@@ -67,8 +69,11 @@ impl ChangeView<'_> {
     /// Describes a change that does not move.
     fn state(&self) -> StyledText {
         match (&self.seen.progress.ended, self.seen.stage) {
-            (Some(_), _) if self.seen.progress.unrepaired_service().is_some() => {
-                styled(StyleRole::Warning, "errors go on")
+            (Some((ChangeState::Done, _)), _) if self.seen.progress.broken_service().is_some() => {
+                styled(StyleRole::Failing, "broke a service")
+            }
+            (Some((ChangeState::Done, _)), _) if self.seen.progress.unrepaired_service().is_some() => {
+                styled(StyleRole::Warning, "still failing")
             }
             (Some((state, _)), _) => styled(symbols::change(*state).1, state.label()),
             (None, Some(ChangeStage::Refused { .. })) => styled(StyleRole::Failing, "not started"),
@@ -161,7 +166,11 @@ fn status(seen: &ShownChange<'_>, at: usize, planned: &Step) -> StepStatus {
     }
     let is_open = matches!(step.state, StepState::Updating | StepState::RollingBack);
     let is_unknown = (is_open && seen.has_ended()) || step.is_too_early();
-    let sign = if is_unknown { ("?", StyleRole::Waiting) } else { symbols::unit(step.state) };
+    let sign = match step.state {
+        _ if is_unknown => ("?", StyleRole::Waiting),
+        StepState::Done if step.is_no_success() => ("!", StyleRole::Warning),
+        state => symbols::unit(state),
+    };
     let phases = step.steps();
     let word = match (seen.unusual_state(step), step.state) {
         (Some(word), _) => word.to_owned(),

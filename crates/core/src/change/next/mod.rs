@@ -1,5 +1,7 @@
 //! The next step of a change, a pure function of plan, progress and mode.
 
+mod fallback;
+
 use crate::change::{ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
 use crate::plan::{Direction, Inverse, Plan, Stage, StepState};
 
@@ -10,6 +12,8 @@ pub enum Decision {
     Forward(usize),
     /// Rolls a step back.
     RollBack(usize),
+    /// Takes a step again whose rollback has failed.
+    Return(usize),
     /// Asks the operator and waits for an order.
     Ask(Question),
     /// Writes the outcome and ends.
@@ -28,8 +32,15 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         Some(OperatorCommand::KeepAsIs) => return Decision::End(outcome(&steps, progress)),
         _ => {}
     }
-    if progress.going_back {
+    if let Some(decision) = fallback::next(plan, progress, mode) {
+        return decision;
+    }
+    let returned: Vec<usize> = steps.iter().copied().filter(|at| progress.steps[*at].has_returned()).collect();
+    if progress.going_back || (!returned.is_empty() && mode.on_failure == OnFailure::RollBackAll) {
         return going_back(plan, &steps, progress, mode);
+    }
+    if !returned.is_empty() {
+        return Decision::EndKeeping(returned);
     }
     if !plan.is_rollback()
         && let Some(step) = failed(plan, &steps, progress, mode)
@@ -156,6 +167,7 @@ fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize
     {
         match step.inverse() {
             Inverse::Stays => kept.extend(step.removes_service().then_some(at)),
+            _ if progress.steps[at].has_returned() && progress.state(at) == StepState::Done => kept.push(at),
             _ if !progress.ordered_back && progress.is_past_return(plan, at) => kept.push(at),
             _ if progress.ordered_back || progress.state(at) != StepState::Done => carrying.push(at),
             Inverse::Needless => {}
@@ -176,6 +188,7 @@ pub fn taken_with(
 ) -> Vec<usize> {
     let step = &plan.steps[at];
     let mut all = match direction {
+        _ if progress.steps[at].has_returned() => return vec![at],
         Direction::Forward if step.goes_together() && !mode.step => {
             plan.active().map(|(at, _)| at).filter(|at| progress.state(*at).is_open()).collect()
         }
@@ -261,7 +274,7 @@ fn question(question: Question, steps: &[usize], progress: &Progress, mode: Exec
 }
 
 fn outcome(steps: &[usize], progress: &Progress) -> ChangeState {
-    if steps.iter().all(|at| progress.state(*at) == StepState::Done) {
+    if steps.iter().all(|at| progress.state(*at) == StepState::Done && !progress.steps[*at].has_returned()) {
         ChangeState::Done
     } else if steps.iter().any(|at| progress.carries(*at)) {
         ChangeState::Partial
@@ -409,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rollback_is_never_itself_put_back() {
+    fn a_rollback_of_failing_services_is_not_put_back() {
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         assert_eq!(next(&plan("back"), &progress("f--", &[], None), mode), Decision::Forward(1));
         assert_eq!(next(&plan("back"), &progress("fdd", &[], None), mode), Decision::Ask(Question::Failed { unit: 0 }));

@@ -1,0 +1,34 @@
+//! What happens when a rollback fails: the service returns to the version that was serving.
+//!
+//! The usual reason is that the newer version has converted the data, so the older one cannot read it. A rollback is either a plan of
+//! its own, or the way back of a step that failed. Both are covered here.
+
+use super::Decision;
+use crate::change::{ExecutionPolicy, OnFailure, Progress, StepMark};
+use crate::plan::{Plan, Step, StepState};
+
+/// The members of a database cluster have rules of their own, and a restart has no other version to return to. Whoever undoes
+/// a rollback has asked for the version that failed.
+fn may_fall_back(step: &Step) -> bool {
+    let has_two_versions = step.image().is_some_and(|image| !image.only_restarts() && !image.undoes_rollback);
+    has_two_versions && step.may_relapse() && step.via().is_none()
+}
+
+/// Returns what has to happen first because a rollback has failed.
+pub(super) fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
+    let mut steps = plan.active().filter(|(_, step)| may_fall_back(step) && progress.halt.is_none());
+    steps.find_map(|(at, step)| {
+        let own = &progress.steps[at];
+        if plan.is_rollback() && !progress.going_back {
+            let has_failed = matches!(own.state, StepState::Failed | StepState::RollingBack);
+            let is_wanted = plan.before.serving.contains(&step.name) && mode.on_failure != OnFailure::Stop;
+            return (has_failed && is_wanted && !progress.not_back.contains(&at)).then_some(Decision::RollBack(at));
+        }
+        let is_due = if own.has_returned() {
+            own.state == StepState::Updating
+        } else {
+            own.has_failed_both_ways() && own.marks.contains(&StepMark::StayedUp)
+        };
+        is_due.then_some(Decision::Return(at))
+    })
+}

@@ -1,0 +1,242 @@
+//! One reading of a watched service, and the questions about it that all parts of the watch share.
+
+use super::ServiceWatch;
+use super::scope::{TouchedService, WatchedChange};
+use crate::change::{Harm, NewError, Repair, RepairEnd, ServiceEffect};
+use crate::diagnosis::Attribution;
+use crate::diagnosis::calls::callees;
+use crate::diagnosis::cause::{crash_error, has_proxy_image, is_passed_on};
+use crate::diagnosis::log_facts::{describe_stopped, describe_unread, stopped_work};
+use crate::swarm::Service;
+use crate::swarm::postmortem::LastWords;
+use crate::text::clean;
+use crate::text::name_list::counted;
+use crate::time::{Time, span};
+use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weight};
+use crate::timeline::limits::{ERROR_PATIENCE, LONGEST_CONFIRMATION, SLACK, USUAL_START};
+use crate::world::{RunningLog, UnknownHost, World};
+
+pub(super) const WAITS_FOR_REPEAT: &str = "waiting to see whether an error in its log comes again";
+pub(super) const WAITS_FOR_END: &str = "waiting to see whether its errors have stopped";
+pub(super) const WAITS_FOR_RECOVERY: &str = "waiting to see whether it recovers";
+
+pub(super) enum Ruling {
+    /// With what the watch waits for.
+    Wait(&'static str),
+    Done(Box<ServiceEffect>),
+}
+
+impl From<ServiceEffect> for Ruling {
+    fn from(effect: ServiceEffect) -> Self {
+        Self::Done(Box::new(effect))
+    }
+}
+
+pub(super) struct Look<'a> {
+    pub world: &'a World,
+    pub change: &'a WatchedChange,
+    pub service: &'a Service,
+    /// `None` if the change has no step for the service.
+    pub touched: Option<&'a TouchedService>,
+    pub has_new_tasks: bool,
+    /// The steps that changed a server which its spec names.
+    pub uses: Vec<usize>,
+    /// The error that the service was logging when the change began.
+    pub former: Option<LoggedError>,
+    pub watch_began: Time,
+    pub now: Time,
+    pub may_wait: bool,
+    /// Set if the change is a repair, and a trouble of this service is what it was meant to end.
+    pub prompted_change: bool,
+}
+
+impl<'a> Look<'a> {
+    /// `None` if the service no longer exists.
+    pub fn new(
+        world: &'a World,
+        change: &'a WatchedChange,
+        watch: &ServiceWatch,
+        watch_began: Time,
+        now: Time,
+    ) -> Option<Self> {
+        let service = world.services.get(&watch.id)?;
+        Some(Self {
+            world,
+            change,
+            service,
+            touched: change.touched.get(&service.name),
+            has_new_tasks: watch.has_new_tasks,
+            uses: watch.uses.clone(),
+            former: watch.former.clone(),
+            watch_began,
+            now,
+            may_wait: false,
+            prompted_change: false,
+        })
+    }
+
+    pub fn log(&self) -> Option<&'a RunningLog> {
+        self.world.running_log(&self.service.id)
+    }
+
+    pub fn all_up(&self) -> Time {
+        self.change.all_up.unwrap_or(self.watch_began)
+    }
+
+    /// Returns when a server that the change restarted has had its time to start. Until then, its clients may fail.
+    pub fn end_of_grace(&self) -> Time {
+        self.all_up().after(self.change.grace)
+    }
+
+    /// Returns by when a repair has to show an effect in the services that it has not restarted.
+    pub fn end_of_repair(&self) -> Time {
+        self.all_up().after(self.change.grace.min(USUAL_START))
+    }
+
+    /// True if the change has only just stopped a service that this one may need.
+    pub fn may_yet_miss_server(&self) -> bool {
+        let may_be_client = !self.uses.is_empty() || has_proxy_image(self.service);
+        self.may_wait
+            && may_be_client
+            && self.world.is_serving(&self.service.id)
+            && Some(self.now) < self.change.clients_settle_at
+    }
+
+    pub fn was_failing(&self) -> bool {
+        self.former.is_some() || self.change.failing.contains(&self.service.name)
+    }
+
+    /// True if the change has touched the service, a server in its spec, or a server that its error names.
+    pub fn is_close(&self) -> bool {
+        let is_named = self.former.as_ref().is_some_and(|error| !self.named_steps(&error.words).is_empty());
+        self.touched.is_some() || !self.uses.is_empty() || is_named
+    }
+
+    pub fn find_former_error(&self) -> Option<LoggedError> {
+        let log = self.log()?;
+        let errors = if self.has_new_tasks {
+            let baseline = log.baseline.as_deref()?;
+            baseline.read()?.lasting_errors(baseline.first_write)
+        } else {
+            let began = self.change.began?;
+            let mut errors = log.sum().lasting_errors(began);
+            // If nothing else is logged, no later line shows that an error had stopped by then.
+            errors.retain(|error| {
+                error.weight == Weight::Firm && began.since(error.last) <= error.telling_pause().max(ERROR_PATIENCE)
+            });
+            errors
+        };
+        errors.into_iter().min_by_key(|error| (error.weight, std::cmp::Reverse(error.count)))
+    }
+
+    fn named_steps(&self, words: &LastWords) -> Vec<usize> {
+        let named = callees(self.world, self.service, words).into_iter();
+        named
+            .filter_map(|server| self.change.touched.get(&server.name).filter(|touched| touched.disturbs)?.step)
+            .collect()
+    }
+
+    /// Lists the steps that something besides timing links to a new failure of the service. An error that names a host decides, and
+    /// otherwise the spec does.
+    fn linked_steps(&self, words: Option<&LastWords>) -> Vec<usize> {
+        let Some(words) = words else { return self.uses.clone() };
+        let named = callees(self.world, self.service, words);
+        let is_outside = matches!(self.world.unknown_hosts(self.service, words)[..], [UnknownHost::Outside(_), ..]);
+        if named.is_empty() && !is_outside { self.uses.clone() } else { self.named_steps(words) }
+    }
+
+    /// Lists the steps that are blamed if the service keeps crashing.
+    pub fn culprits_of_crash(&self) -> Vec<usize> {
+        match self.touched.filter(|touched| touched.disturbs) {
+            Some(touched) => Vec::from_iter(touched.step),
+            None => self.linked_steps(crash_error(self.world, self.service)),
+        }
+    }
+
+    /// Lists the steps that are blamed if the service keeps logging a new error.
+    pub fn culprits_of_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> Vec<usize> {
+        // The watch over a backend that logs errors itself decides who is to blame for those.
+        if attribution.root().is_some_and(|(root, _)| self.world.recurring_error(&root.id).is_some()) {
+            return Vec::new();
+        }
+        if let Some(server) = attribution.blamed_server() {
+            return Vec::from_iter(self.change.touched.get(server).and_then(|touched| touched.step));
+        }
+        let steps = self.linked_steps(Some(&error.words));
+        let names_nobody = callees(self.world, self.service, &error.words).is_empty();
+        if steps.is_empty() && names_nobody && is_passed_on(self.world, self.service, error) {
+            return self.change.disturbing_steps().collect();
+        }
+        steps
+    }
+
+    /// True if an error has occurred so lately that it may well go on.
+    pub fn is_current(&self, error: &LoggedError) -> bool {
+        self.now.since(error.last) <= error.telling_pause()
+    }
+
+    /// True if the error that marks the service has occurred again since the watch first saw it. A program may log errors while it warms up.
+    pub fn is_confirmed(&self, sighted: &mut Option<LoggedError>) -> bool {
+        let Some(error) = self.world.recurring_error(&self.service.id) else { return false };
+        sighted.take_if(|sighted| !sighted.is_like(error));
+        let sighted = sighted.get_or_insert_with(|| error.clone());
+        error.last.since(sighted.last) >= sighted.telling_pause().min(LONGEST_CONFIRMATION) / 2
+    }
+
+    pub fn new_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> NewError {
+        NewError {
+            text: error.words.message.clone(),
+            count: error.count,
+            is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
+            is_of_new_tasks: self.has_new_tasks,
+            requests: error.requests.map(|requests| requests.all),
+            job: attribution.blamed_job().map(|job| job.name.clone()),
+        }
+    }
+
+    /// Finds requests that the service served until the change, and has refused ever since.
+    pub fn refusals(&self, sum: &Activity) -> Option<Harm> {
+        let stopped = stopped_work(self.world, self.service)?;
+        let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
+        let is_new = if self.has_new_tasks { is_since_deploy } else { Some(since) >= self.change.began };
+        let serves_others = sum.has_served(Period::since(since.after(SLACK)));
+        is_new.then(|| Harm::Refusals { text: format!("it {}", describe_stopped(stopped)), serves_others })
+    }
+
+    /// Says whether the former error has stopped, for a service that has not logged it lately.
+    pub fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
+        let after = sum.stretch_after(former);
+        let (end, text) = if let Some(why) = describe_unread(self.world, self.service).filter(|_| !sum.is_empty()) {
+            (RepairEnd::Unknown, format!("it is not known whether its errors have stopped; its log was {why}"))
+        } else if former.would_show(after) {
+            let figures = match former.requests.zip(after.requests) {
+                Some((then, now)) => format!("0 of {} requests fail, {} of {} before", now.all, then.failed, then.all),
+                None => format!("none in {}; before, {}", span(after.duration), former.describe_rate()),
+            };
+            (RepairEnd::Helped, format!("its errors have stopped: {figures}"))
+        } else {
+            let figures = match after.requests {
+                Some(now) if now.all == 0 => "no request came for the paths that failed".to_owned(),
+                Some(now) => format!("only {} came for the paths that failed", counted(now.all, "request")),
+                None => format!("none in {}, but they came only {}", span(after.duration), former.describe_rate()),
+            };
+            (RepairEnd::Unknown, format!("it is too early to tell whether its errors have stopped: {figures}"))
+        };
+        Repair { end, text: clean(&text) }
+    }
+}
+
+/// Says that a service still logs errors after a repair. `is_certain` is unset if the watch could not wait for that to be confirmed.
+pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: bool) -> Repair {
+    let what =
+        if error.is_like(former) { "its errors go on, so that was not the cause" } else { "it now logs another error" };
+    Repair {
+        end: if is_certain { RepairEnd::Failed } else { RepairEnd::Unknown },
+        text: clean(&format!("{what}: {}", error.words.message)),
+    }
+}
+
+/// The warning about a service that fails for a reason which the change was not meant to end.
+pub(super) fn still_failing(how: &str) -> String {
+    clean(&format!("still failing, as before this change: {how}"))
+}

@@ -1,0 +1,157 @@
+//! The watch at the end of every change. It answers one question: is each service better or worse off than before?
+//!
+//! `scope` chooses the services: the changed ones, their clients, and the rest of the group. For each of them, `tasks` looks for crashes.
+//! Then `new_tasks` compares the log of replaced tasks with that of the old ones, or `kept_tasks` compares one log before and after the
+//! change. Start reading at [`ChangeWatch::judge`]. The engine reads the swarm between two calls of it.
+
+mod kept_tasks;
+mod look;
+mod new_tasks;
+mod scope;
+mod tasks;
+
+use std::collections::BTreeMap;
+
+use self::look::{Look, Ruling};
+pub(crate) use self::scope::neighbours;
+pub use self::scope::{Patience, WatchedChange};
+use crate::change::ServiceEffect;
+use crate::diagnosis::cause::has_proxy_image;
+use crate::diagnosis::running_logs::{first_write, log_query};
+use crate::swarm::{Service, ServiceId};
+use crate::text::name_list::join_names;
+use crate::time::Time;
+use crate::timeline::activity::{BaselineQuery, LogQuery, LoggedError};
+use crate::timeline::limits::LONGEST_WATCH;
+use crate::world::World;
+
+pub struct ChangeWatch {
+    change: WatchedChange,
+    began: Time,
+    open: Vec<ServiceWatch>,
+    /// Set if a changed service or one of its clients was failing. A repair is then about that trouble, and not about any other.
+    has_own_trouble: bool,
+    effects: BTreeMap<String, ServiceEffect>,
+}
+
+/// What the watch remembers about one service.
+struct ServiceWatch {
+    id: ServiceId,
+    has_new_tasks: bool,
+    /// The steps that changed a server which its spec names.
+    uses: Vec<usize>,
+    /// The error that it was logging when the change began.
+    former: Option<LoggedError>,
+    /// The error that marks it, as it was first seen.
+    sighted: Option<LoggedError>,
+}
+
+impl ChangeWatch {
+    pub fn new(world: &World, change: WatchedChange, now: Time) -> Self {
+        let watch = |scope::WatchedService { service, uses }| ServiceWatch {
+            id: service.id.clone(),
+            has_new_tasks: change.touched.get(&service.name).is_some_and(|touched| touched.has_new_tasks),
+            uses,
+            former: None,
+            sighted: None,
+        };
+        let open = change.services(world).into_iter().map(watch).collect();
+        Self { change, began: now, open, has_own_trouble: false, effects: BTreeMap::new() }
+    }
+
+    /// Lists the services that are not judged yet.
+    pub fn services(&self) -> Vec<ServiceId> {
+        self.open.iter().map(|watch| watch.id.clone()).collect()
+    }
+
+    /// Asks for what is new in the logs, and once for the logs of replaced tasks.
+    pub fn log_queries(&self, world: &World) -> Vec<LogQuery> {
+        let query = |(watch, service): (&ServiceWatch, &Service)| {
+            let mut query = log_query(world, service)?;
+            let has_baseline = world.running_log(&service.id).is_some_and(|log| log.baseline.is_some());
+            if watch.has_new_tasks && !has_baseline {
+                let written = self.change.began.map(|began| service.last_update().map_or(began, |own| own.min(began)));
+                let first_write = written.unwrap_or_else(|| first_write(world, service));
+                query.baseline = Some(BaselineQuery { first_write, is_restart: self.change.is_restart });
+            }
+            Some(query)
+        };
+        self.each(world).filter_map(query).collect()
+    }
+
+    /// Lists the services whose task histories are needed. A crash shows as a task that is younger than the change, or as a missing one.
+    pub fn restarted(&self, world: &World) -> Vec<ServiceId> {
+        let has_restarted = |service: &Service| {
+            let since = self.change.touched.get(&service.name).map_or(self.change.began, |touched| touched.done_at);
+            !world.is_serving(&service.id) || world.running_tasks(&service.id).any(|task| task.since > since)
+        };
+        self.each(world).filter(|(_, service)| has_restarted(service)).map(|(watch, _)| watch.id.clone()).collect()
+    }
+
+    /// Lists the services with a trouble that may be new or that a repair was meant to end, so its cause is looked into.
+    pub fn suspects(&self, world: &World) -> Vec<ServiceId> {
+        let is_suspect = |(watch, service): &(&ServiceWatch, &Service)| {
+            let error = world.recurring_error(&service.id);
+            let has_new_error =
+                error.is_some_and(|error| watch.has_new_tasks || Some(error.oldest) >= self.change.began);
+            let is_unrepaired =
+                self.change.is_repair && world.health(&service.id).is_some_and(|health| health.is_crashing);
+            has_new_error || is_unrepaired || tasks::has_begun_to_crash(world, service, &self.change)
+        };
+        self.each(world).filter(is_suspect).map(|(watch, _)| watch.id.clone()).collect()
+    }
+
+    fn each<'a>(&'a self, world: &'a World) -> impl Iterator<Item = (&'a ServiceWatch, &'a Service)> {
+        self.open.iter().filter_map(|watch| Some((watch, world.services.get(&watch.id)?)))
+    }
+
+    /// Judges the services by what was read, and says what the watch waits for. `None` once all of them are judged.
+    pub fn judge(&mut self, world: &World, now: Time) -> Option<String> {
+        let may_wait =
+            self.change.patience > Patience::None && now.since(self.began) < self.change.grace + LONGEST_WATCH;
+        self.judge_all(world, now, may_wait)
+    }
+
+    /// Ends the watch with what is known by now. The result is by the names of the services.
+    pub fn end(mut self, world: &World, now: Time) -> BTreeMap<String, ServiceEffect> {
+        self.judge_all(world, now, false);
+        self.effects
+    }
+
+    fn judge_all(&mut self, world: &World, now: Time, may_wait: bool) -> Option<String> {
+        let Self { change, began, open, effects, has_own_trouble } = self;
+        for watch in open.iter_mut() {
+            let Some(mut look) = Look::new(world, change, watch, *began, now) else { continue };
+            look.former = look.former.take().or_else(|| look.find_former_error());
+            *has_own_trouble |= look.was_failing() && look.is_close();
+            watch.former = look.former;
+        }
+
+        let mut waits = Vec::new();
+        open.retain_mut(|watch| {
+            let Some(look) = Look::new(world, change, watch, *began, now) else { return false };
+            // Once one service is known to be broken, waiting for the others would only prolong the outage.
+            let may_wait = may_wait && !effects.values().any(ServiceEffect::is_broken);
+            let may_be_reason = !*has_own_trouble && (change.goes_back || has_proxy_image(look.service));
+            let prompted_change = change.is_repair && (look.is_close() || may_be_reason);
+            let look = Look { may_wait, prompted_change, ..look };
+            let ruling = match tasks::judge(&look) {
+                Some(ruling) => ruling,
+                None if look.may_yet_miss_server() => Ruling::Wait("waiting to see whether it keeps working"),
+                None if watch.has_new_tasks => new_tasks::judge(&look, &mut watch.sighted),
+                None => kept_tasks::judge(&look, &mut watch.sighted),
+            };
+            match ruling {
+                Ruling::Wait(wait) => waits.push((wait, look.service.name.as_str())),
+                Ruling::Done(effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
+                    effects.insert(look.service.name.clone(), *effect);
+                }
+                Ruling::Done(_) => {}
+            }
+            waits.last().is_some_and(|(_, name)| *name == look.service.name)
+        });
+        let (first, _) = *waits.first()?;
+        let names: Vec<&str> = waits.iter().filter(|(wait, _)| *wait == first).map(|(_, name)| *name).collect();
+        Some(format!("{}: {first}", join_names(&names, 3)))
+    }
+}

@@ -1,0 +1,224 @@
+//! What the log of a service shows whose tasks a change has replaced. The log of the old tasks says what is new.
+
+use super::look::{Look, Ruling, WAITS_FOR_END, WAITS_FOR_RECOVERY, WAITS_FOR_REPEAT, still_failing, unrepaired};
+use super::scope::Patience;
+use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
+use crate::diagnosis::Attribution;
+use crate::diagnosis::log_facts::{
+    describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_pass,
+};
+use crate::text::name_list::counted;
+use crate::time::Time;
+use crate::timeline::activity::{Activity, EarlierRun, ErrorOnset, LoggedError, Period, SPAN, Unread, Weight};
+use crate::timeline::limits::{ERROR_PATIENCE, FIRST_REQUESTS, JUST_NOW, REGULAR_REQUESTS, SETTLED};
+use crate::world::RunningLog;
+
+pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Ruling {
+    let Some(log) = look.log() else {
+        return ServiceEffect { warnings: Vec::from_iter(unread(look)), ..ServiceEffect::default() }.into();
+    };
+    let attribution = Attribution::of_errors(look.world, look.service).unwrap_or_default();
+    let logs = NewTasks { look, log, attribution, sum: log.sum(), is_confirmed: look.is_confirmed(sighted) };
+    let may_wait = look.may_wait && look.change.patience >= Patience::ForTrouble;
+    match logs.wait().filter(|_| may_wait && !(logs.is_confirmed && logs.is_marking_decisive())) {
+        Some(wait) => Ruling::Wait(wait),
+        None => logs.effect().into(),
+    }
+}
+
+/// Many programs log nothing, and no change claims that their logs were checked.
+fn unread(look: &Look<'_>) -> Option<String> {
+    let is_told =
+        look.change.patience == Patience::ForRequests && look.world.why_unread(look.service) != Some(Unread::Empty);
+    describe_unread(look.world, look.service).filter(|_| is_told).map(|why| format!("its log was {why}"))
+}
+
+struct NewTasks<'a> {
+    look: &'a Look<'a>,
+    log: &'a RunningLog,
+    /// Of the error that marks the service.
+    attribution: Attribution<'a>,
+    sum: Activity,
+    /// Set if that error has occurred again during the watch.
+    is_confirmed: bool,
+}
+
+impl NewTasks<'_> {
+    /// Returns the error that the change was meant to end.
+    fn error_to_end(&self) -> Option<&LoggedError> {
+        self.look.former.as_ref().filter(|_| self.look.prompted_change)
+    }
+
+    /// True if the revision itself, or a job of the change, is blamed for the error that marks the service.
+    fn is_revision_blamed(&self) -> bool {
+        self.attribution.blamed_job().is_some() || (self.attribution.came_with_deploy() && !self.look.change.is_restart)
+    }
+
+    /// True if the watch is over once the error that marks the service is confirmed.
+    fn is_marking_decisive(&self) -> bool {
+        self.error_to_end().is_some() || self.is_revision_blamed()
+    }
+
+    /// Lists the steps that are blamed for an error which came with the new tasks, but is about another service or may pass by itself.
+    /// Such an error counts only if it outlasts the grace.
+    fn late_culprits(&self) -> Vec<usize> {
+        let is_new =
+            |error: &&LoggedError| ErrorOnset::of(error) == ErrorOnset::WithDeploy && self.look.is_current(error);
+        let Some(error) = self.attribution.error.filter(is_new) else { return Vec::new() };
+        let mut culprits = self.look.culprits_of_error(error, &self.attribution);
+        if self.look.change.is_restart && !self.attribution.is_elsewhere() && !error.words.topic.is_about_peer() {
+            culprits.extend(self.own_step());
+        }
+        culprits
+    }
+
+    fn own_step(&self) -> Option<usize> {
+        self.look.touched?.step
+    }
+
+    fn wait(&self) -> Option<&'static str> {
+        let look = self.look;
+        let waited = look.now.since(look.watch_began);
+        if self.log.errors.iter().any(|error| self.is_open(error)) {
+            return Some(WAITS_FOR_REPEAT);
+        }
+        let is_in_grace = self.attribution.error.is_some_and(|error| error.last < look.end_of_grace());
+        if (is_in_grace && !self.late_culprits().is_empty()) || self.may_refuse_for_good() {
+            return Some(WAITS_FOR_RECOVERY);
+        }
+        if let Some(former) = self.error_to_end() {
+            return (waited < ERROR_PATIENCE && !former.would_show(self.sum.stretch_after(former)))
+                .then_some(WAITS_FOR_END);
+        }
+        let awaits_requests = look.change.patience == Patience::ForRequests && waited < FIRST_REQUESTS;
+        (awaits_requests && self.lacks_requests()).then_some("waiting for requests to its new tasks")
+    }
+
+    /// True if an error may yet decide the outcome.
+    fn is_open(&self, error: &LoggedError) -> bool {
+        let look = self.look;
+        let is_recent = look.now.since(error.last) < ERROR_PATIENCE;
+        // A visitor's request is no part of a start.
+        let is_after_start = error.is_of_visits() || error.last >= look.watch_began.before(JUST_NOW);
+        let has_stopped = error.recurs() && error.would_show(self.sum.stretch_after(error));
+        if !matches!(error.weight, Weight::Firm | Weight::Seldom) || !is_recent || !is_after_start || has_stopped {
+            return false;
+        }
+
+        if self.attribution.error.is_some_and(|marking| marking.is_like(error)) {
+            return self.is_marking_decisive();
+        }
+        // The error has come too seldom so far, or has paused.
+        if error.weight == Weight::Firm && error.goes_on() {
+            false
+        } else if self.error_to_end().is_some_and(|former| former.is_like(error)) {
+            true
+        } else if error.recurs() {
+            ErrorOnset::of(error) == ErrorOnset::WithDeploy
+        } else {
+            let is_worth_waiting = look.change.patience == Patience::ForRequests || error.is_of_visits();
+            is_worth_waiting && error.past.is_some() && ErrorOnset::of(error) != ErrorOnset::Older
+        }
+    }
+
+    /// Returns the log of the old tasks, and the time at which the change began to replace them.
+    fn old_log(&self) -> Option<(&Activity, Time)> {
+        self.log.baseline.as_ref().and_then(|baseline| Some((baseline.read()?, baseline.first_write)))
+    }
+
+    /// True while the new tasks have only refused a path that the old ones served. A proxy does that until it has found its backends.
+    fn may_refuse_for_good(&self) -> bool {
+        self.look.now < self.look.end_of_repair()
+            && self.old_log().is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
+    }
+
+    /// True if the new tasks have yet to get the requests that the old ones got regularly.
+    fn lacks_requests(&self) -> bool {
+        let Some((old, end)) = self.old_log() else { return false };
+        let before = Period::ending(end, SPAN);
+        let often =
+            usize::try_from(old.covered(before).as_secs() / REGULAR_REQUESTS.as_secs()).unwrap_or(usize::MAX).max(3);
+        if old.visits(before).all < often {
+            return false;
+        }
+        let has_served = self.sum.first_visit().is_some_and(|first| self.look.now.since(first) >= SETTLED);
+        !has_served || !old.routes(before, often).is_subset(&self.sum.routes(Period::since(end), 1))
+    }
+
+    fn effect(&self) -> ServiceEffect {
+        let Self { look, log, .. } = *self;
+        let mut effect =
+            ServiceEffect { repair: self.error_to_end().map(|former| self.repair(former)), ..ServiceEffect::default() };
+        if effect.repair.as_ref().is_some_and(|repair| repair.end != RepairEnd::Helped) {
+            return effect;
+        }
+
+        self.add_harm(&mut effect);
+        let previous = log.baseline.as_ref().and_then(|baseline| baseline.earlier_runs.first());
+        let has_failed =
+            |former: &&LoggedError| former.weight == Weight::Firm || matches!(previous, Some(EarlierRun::Erred { .. }));
+        let former = look.former.as_ref().filter(has_failed);
+        effect.follows_errors = former.is_some();
+        if effect.new_error.is_none() {
+            let repair = former.map(|former| self.repair(former));
+            effect.repair = effect.repair.take().or(repair.filter(|repair| repair.end == RepairEnd::Helped));
+            self.add_requests(&mut effect);
+        }
+
+        let lesser = log.errors.first().filter(|error| error.goes_on() && self.is_new(error)).and_then(describe_lesser);
+        effect.warnings.extend(lesser.map(|lesser| format!("its new tasks log {lesser}")));
+        let stopped =
+            stopped_work(look.world, look.service).filter(|_| !matches!(effect.harm, Some(Harm::Refusals { .. })));
+        effect.warnings.extend(stopped.map(|stopped| format!("it {}", describe_stopped(stopped))));
+        effect.warnings.extend(unread(look));
+        effect
+    }
+
+    /// An error that has not occurred since all tasks were up was for want of a service that was still starting.
+    fn is_new(&self, error: &LoggedError) -> bool {
+        ErrorOnset::of(error) != ErrorOnset::Older && Some(error.last) >= self.look.change.all_up
+    }
+
+    fn add_harm(&self, effect: &mut ServiceEffect) {
+        let look = self.look;
+        let Some(error) = self.attribution.error.filter(|error| self.is_new(error)) else {
+            effect.harm = look.refusals(&self.sum).filter(|_| look.now >= look.end_of_repair());
+            effect.culprits.extend(self.own_step());
+            return;
+        };
+        effect.new_error = Some(look.new_error(error, &self.attribution));
+        let is_blamed = if self.is_revision_blamed() {
+            effect.culprits.extend(self.own_step());
+            self.is_confirmed
+        } else {
+            effect.culprits = self.late_culprits();
+            !effect.culprits.is_empty() && error.last >= look.end_of_grace()
+        };
+        effect.harm = is_blamed.then_some(Harm::Errors);
+    }
+
+    /// Says how the new tasks have answered requests, or that they log the same error as the old ones.
+    fn add_requests(&self, effect: &mut ServiceEffect) {
+        let Self { look, log, .. } = *self;
+        let requests = self.sum.visits(Period::since(look.now.before(SPAN)));
+        let answered =
+            format!("its new tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
+        if requests.failed > 0 && why_failures_pass(log).is_none() {
+            let is_older =
+                log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);
+            effect.warnings.push(if is_older { answered + "; the old tasks failed requests too" } else { answered });
+        } else if let Some(error) = self.attribution.error.filter(|error| ErrorOnset::of(error) == ErrorOnset::Older) {
+            effect.warnings.push(still_failing(&error.words.message));
+        } else if requests.all > 0 && effect.repair.is_none() && stopped_work(look.world, look.service).is_none() {
+            effect.requests = Some(answered);
+        }
+    }
+
+    fn repair(&self, former: &LoggedError) -> Repair {
+        let again = self.log.errors.iter().find(|error| error.is_like(former) && error.goes_on());
+        match self.attribution.error.or(again) {
+            Some(error) => unrepaired(former, error, self.is_confirmed),
+            None => self.look.end_of_error(former, &self.sum),
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! Which services are watched at the end of a change, and what the watch has to know about that change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::change::Progress;
+use crate::diagnosis::cause::has_proxy_image;
+use crate::plan::{Direction, Plan, PlanKind, Step, StepState};
+use crate::swarm::{Database, GroupKey, Service};
+use crate::time::Time;
+use crate::timeline::limits::USUAL_START;
+use crate::world::World;
+
+/// The most services that are watched besides those that the change has touched. Clients come first.
+const UNTOUCHED: usize = 60;
+
+/// For what a watch waits. Each level includes the ones before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Patience {
+    /// The watch looks once, so it blames the change for nothing.
+    None,
+    /// It waits until the other services have recovered from a change that was undone.
+    ForRecovery,
+    /// It waits while there is a sign of trouble, so a healthy change takes no longer.
+    ForTrouble,
+    /// It also waits for the requests that the old tasks used to get.
+    #[default]
+    ForRequests,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct WatchedChange {
+    /// `None` for the change of another tool.
+    pub began: Option<Time>,
+    /// Since when all new tasks have been up; `None` if this process did not see them start.
+    pub all_up: Option<Time>,
+    pub patience: Patience,
+    /// For how long after `all_up` the clients of a server that is still starting may fail.
+    pub(super) grace: Duration,
+    /// Until when the clients of a stopped service are watched. A stop has no settle time of its own, in which they could fail.
+    pub(super) clients_settle_at: Option<Time>,
+    /// Set if the change is meant to end a trouble, so it fails if that trouble goes on.
+    pub(super) is_repair: bool,
+    /// Set for a rollback. Unlike a restart or a new setting, nobody makes one as a matter of routine.
+    pub(super) goes_back: bool,
+    /// Set if it restarts tasks without changing their revision.
+    pub(super) is_restart: bool,
+    /// Set if it has run a job, which may have broken any service of the group.
+    pub(super) has_run_job: bool,
+    /// `None` if only the touched services are watched.
+    group: Option<GroupKey>,
+    pub(super) touched: BTreeMap<String, TouchedService>,
+    /// The names of the services whose tasks were failing when the change began.
+    pub(super) failing: BTreeSet<String>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TouchedService {
+    /// `None` for the change of another tool.
+    pub step: Option<usize>,
+    /// Set if the step may have disturbed the service's clients.
+    pub disturbs: bool,
+    /// Set if its tasks were replaced, and their logs have yet to be compared with those of the old tasks.
+    pub has_new_tasks: bool,
+    /// Set if the service worked before, and its step is done. A later crash then counts against the change.
+    pub may_relapse: bool,
+    pub done_at: Option<Time>,
+}
+
+/// A service that is watched.
+pub(super) struct WatchedService<'a> {
+    pub service: &'a Service,
+    /// The steps that may have disturbed a server which its spec names, directly or through other services.
+    pub uses: Vec<usize>,
+}
+
+impl WatchedChange {
+    /// Describes another tool's deploy of the services with these names.
+    pub fn by_other_tool<S: AsRef<str>>(services: &[S]) -> Self {
+        let touched =
+            TouchedService { step: None, disturbs: true, has_new_tasks: true, may_relapse: false, done_at: None };
+        let touched = services.iter().map(|name| (name.as_ref().to_owned(), touched)).collect();
+        Self { touched, grace: USUAL_START, ..Self::default() }
+    }
+
+    pub fn of(plan: &Plan, progress: &Progress, began: Time, settle: Duration, stuck: Duration) -> Self {
+        let mut touched = BTreeMap::new();
+        for (at, step) in plan.active() {
+            let own = &progress.steps[at];
+            if own.state == StepState::Untouched || own.is_refused {
+                continue;
+            }
+            let is_done = own.state == StepState::Done && own.direction == Direction::Forward;
+            let is_server = step.node().is_none() && (step.may_relapse() || step.watches_client());
+            let service = TouchedService {
+                step: Some(at),
+                disturbs: step.changes_service() && !step.is_job(),
+                has_new_tasks: is_done && replaces_tasks(step) && !progress.effects.contains_key(&step.name),
+                may_relapse: is_done && is_server && !plan.before.failing.contains(&step.name),
+                done_at: own.ended,
+            };
+            if step.node().is_none() {
+                touched.insert(step.name.clone(), service);
+            }
+            // A plan warns about the tasks that a drain leaves without a node, so only those that move count.
+            for task in step.forecast().iter().filter(|task| task.has_to_move()) {
+                touched
+                    .insert(task.service.clone(), TouchedService { disturbs: true, has_new_tasks: false, ..service });
+            }
+        }
+        let stops = plan.active().filter(|(_, step)| stops_service(step));
+        let last_stop = stops.filter_map(|(at, _)| progress.steps[at].ended).max();
+        Self {
+            clients_settle_at: last_stop.map(|stopped| stopped.after(settle)),
+            began: Some(began),
+            all_up: progress.all_up_since(plan),
+            patience: if plan.deploys_file() || plan.refresh { Patience::ForRequests } else { Patience::ForTrouble },
+            grace: grace(plan, stuck),
+            is_repair: is_repair(plan),
+            goes_back: plan.goes_back(),
+            is_restart: plan.kind == PlanKind::Redeploy,
+            has_run_job: plan.active().any(|(at, step)| step.is_job() && step.rolls_out() && progress.carries(at)),
+            group: Some(plan.group.clone()),
+            touched,
+            failing: plan.before.failing.clone(),
+        }
+    }
+
+    /// Turns the watch into one over the rollback of a change that broke these services.
+    #[must_use]
+    pub fn undone_for(self, broken: BTreeSet<String>, since: Time) -> Self {
+        Self { began: Some(since), is_repair: true, failing: broken, ..self }
+    }
+
+    /// Leaves out the services that the change has not touched.
+    #[must_use]
+    pub fn without_neighbours(self) -> Self {
+        Self { group: None, ..self }
+    }
+
+    /// Iterates over the names of the services whose new tasks are to be checked.
+    pub fn replaced(&self) -> impl Iterator<Item = &String> {
+        self.touched.iter().filter(|(_, touched)| touched.has_new_tasks).map(|(name, _)| name)
+    }
+
+    /// True if there is no service to watch, whatever the swarm looks like.
+    pub fn is_empty(&self) -> bool {
+        self.replaced().next().is_none() && (self.group.is_none() || self.touched.is_empty())
+    }
+
+    pub(super) fn disturbing_steps(&self) -> impl Iterator<Item = usize> {
+        self.touched.values().filter(|touched| touched.disturbs).filter_map(|touched| touched.step)
+    }
+
+    pub(super) fn services<'a>(&self, world: &'a World) -> Vec<WatchedService<'a>> {
+        let mut uses: BTreeMap<&String, Vec<usize>> = BTreeMap::new();
+        let (mut touched, mut disturbed) = (Vec::new(), Vec::new());
+        for (service, how) in self.touched.iter().filter_map(|(name, how)| Some((world.service_named(name)?, how))) {
+            touched.extend((how.has_new_tasks || self.group.is_some()).then_some(service));
+            if let Some(step) = how.step.filter(|_| how.disturbs) {
+                disturbed.push(service);
+                clients(world, &[service])
+                    .into_iter()
+                    .for_each(|client| uses.entry(&client.name).or_default().push(step));
+            }
+        }
+        let mut others = self.group.as_ref().map(|group| neighbours(world, group, &disturbed)).unwrap_or_default();
+        others.retain(|other| !self.touched.contains_key(&other.name));
+        let watched = touched.into_iter().chain(others.into_iter().take(UNTOUCHED));
+        watched
+            .map(|service| WatchedService { service, uses: uses.remove(&service.name).unwrap_or_default() })
+            .collect()
+    }
+}
+
+fn stops_service(step: &Step) -> bool {
+    step.image().is_none() && step.replicas().is_some_and(|replicas| replicas.to == 0)
+}
+
+fn replaces_tasks(step: &Step) -> bool {
+    let only_scales = step.image().is_none() && step.replicas().is_some();
+    step.settles() && step.rolls_out() && !only_scales && step.effect.restarts + step.effect.starts > 0
+}
+
+/// A stack file or a refresh is applied whatever is failing, so neither counts as a repair.
+fn is_repair(plan: &Plan) -> bool {
+    let mends = |step: &Step| {
+        plan.before.failing.contains(&step.name) || step.replicas().is_some_and(|replicas| replicas.from == 0)
+    };
+    let is_routine = plan.deploys_file() || plan.refresh;
+    plan.goes_back()
+        || plan.is_hotfix()
+        || plan.kind == PlanKind::Redeploy
+        || (!is_routine && plan.active().any(|(_, step)| mends(step)))
+}
+
+/// Without a health check, nothing shows when a server is ready. An update gives it the whole stuck time, as a deploy does, because a
+/// wrong verdict would roll that update back.
+fn grace(plan: &Plan, stuck: Duration) -> Duration {
+    let steps = || plan.active().map(|(_, step)| step);
+    let is_unchecked =
+        |step: &Step| !step.expects.is_checked && step.image().is_none_or(|image| image.health_check != Some(true));
+    if steps().all(stops_service) {
+        Duration::ZERO
+    } else if plan.is_update() && steps().any(|step| replaces_tasks(step) && is_unchecked(step)) {
+        stuck
+    } else {
+        stuck.min(USUAL_START)
+    }
+}
+
+/// Lists the services that may suffer from a change of some servers in a group: their clients, the proxies in their networks, and the
+/// rest of the group. A proxy names its backends in a file that pinnace does not read, and is often in a stack of its own.
+pub(crate) fn neighbours<'a>(world: &'a World, group: &GroupKey, servers: &[&'a Service]) -> Vec<&'a Service> {
+    let mut all = clients(world, servers);
+    let networks: BTreeSet<&str> =
+        servers.iter().chain(&all).flat_map(|service| service.names.networks.iter().map(AsRef::as_ref)).collect();
+    let is_attached =
+        |other: &&Service| other.names.networks.iter().any(|name| networks.contains(AsRef::<str>::as_ref(name)));
+    all.extend(world.services.values().filter(is_attached).filter(|other| has_proxy_image(other)));
+    all.extend(world.member_ids(group).iter().filter_map(|id| world.services.get(id)));
+    let mut seen = BTreeSet::new();
+    all.retain(|service| seen.insert(&service.id));
+    all
+}
+
+/// Lists the services whose specs name one of these servers, and their clients in turn.
+fn clients<'a>(world: &'a World, servers: &[&'a Service]) -> Vec<&'a Service> {
+    let mut seen: BTreeSet<_> = servers.iter().map(|server| &server.id).collect();
+    let mut all = servers.to_vec();
+    let mut next = 0;
+    while let Some(server) = all.get(next).copied().filter(|_| all.len() < servers.len() + UNTOUCHED) {
+        // A database often has a variable with the name of its application, and is no client for that.
+        let found = world.clients_of(server).filter(|client| Database::server(client).is_none());
+        all.extend(found.filter(|client| seen.insert(&client.id)));
+        next += 1;
+    }
+    all.split_off(servers.len())
+}

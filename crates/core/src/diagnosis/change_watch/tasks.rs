@@ -1,0 +1,107 @@
+//! Whether the tasks of a watched service crash. A step judges the tasks of its own service, so this is about the time after the step,
+//! and about the services that have no step.
+
+use super::look::{Look, Ruling, WAITS_FOR_RECOVERY, still_failing};
+use super::scope::WatchedChange;
+use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
+use crate::diagnosis::cause::crash_error;
+use crate::swarm::{HealthState, Service};
+use crate::text::clean;
+use crate::time::Time;
+use crate::timeline::limits::SETTLED;
+use crate::timeline::{Health, Workload};
+use crate::world::World;
+
+/// `None` if the tasks give nothing to report, so the log decides.
+pub(super) fn judge(look: &Look<'_>) -> Option<Ruling> {
+    let Look { world, service, change, .. } = *look;
+    let health = world.health(&service.id).filter(|health| health.workload == Workload::Server)?;
+    if look.touched.is_none() && was_failing(world, service, change) {
+        return earlier_trouble(look, health);
+    }
+    if !has_begun_to_crash(world, service, change) || has_recovered(look, health) {
+        return None;
+    }
+
+    let culprits = look.culprits_of_crash();
+    let is_certain = !culprits.is_empty() && is_down_since(look, health, look.end_of_grace());
+    if look.may_wait && !culprits.is_empty() && !is_certain {
+        return Some(Ruling::Wait(WAITS_FOR_RECOVERY));
+    }
+    let how = describe_failure(look, health);
+    let effect = if is_certain {
+        let harm = Harm::Crashes(format!("began to crash after this change: {how}"));
+        ServiceEffect { harm: Some(harm), culprits, ..ServiceEffect::default() }
+    } else {
+        ServiceEffect { warnings: vec![format!("crashed during this change: {how}")], ..ServiceEffect::default() }
+    };
+    Some(effect.into())
+}
+
+/// The plan lists the services that were failing. Others may have begun to fail between the plan and its start.
+fn was_failing(world: &World, service: &Service, change: &WatchedChange) -> bool {
+    let since = world.health(&service.id).filter(|health| health.state.is_trouble()).and_then(|health| health.since);
+    change.failing.contains(&service.name) || since.is_some_and(|since| Some(since) < change.began)
+}
+
+pub(super) fn has_begun_to_crash(world: &World, service: &Service, change: &WatchedChange) -> bool {
+    let since = match change.touched.get(&service.name) {
+        Some(touched) if touched.may_relapse => touched.done_at,
+        None if !was_failing(world, service, change) => change.began,
+        _ => return false,
+    };
+    world.timeline(service).has_failed_since(since)
+}
+
+fn has_recovered(look: &Look<'_>, health: &Health) -> bool {
+    let timeline = look.world.timeline(look.service);
+    health.state == HealthState::Ok
+        && timeline.have_all_run_for(timeline.repair_watch_of_change(look.change.began).length(SETTLED))
+}
+
+/// True if a task of the service has crashed after a time, or is still missing then. A task that runs may yet stay up.
+fn is_down_since(look: &Look<'_>, health: &Health, time: Time) -> bool {
+    let is_missing = look.now >= time && health.running < health.desired;
+    is_missing || look.world.timeline(look.service).has_failed_since(Some(time))
+}
+
+/// Says what became of a service whose tasks were failing before the change.
+fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
+    let repair =
+        |end, text| Some(ServiceEffect { repair: Some(Repair { end, text }), ..ServiceEffect::default() }.into());
+    if has_recovered(look, health) {
+        // An error in its log may have outlasted the crashes.
+        let logs_errors = look.former.is_some() || look.world.recurring_error(&look.service.id).is_some();
+        return if logs_errors { None } else { repair(RepairEnd::Helped, "works again".to_owned()) };
+    }
+    if !health.state.is_trouble() && health.restarted.is_none() {
+        return None;
+    }
+
+    let how = describe_failure(look, health);
+    // No change of another service gives a task a node, or ends a pause.
+    let crashes = health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Ok);
+    if !look.prompted_change || !crashes {
+        if crashes && look.may_wait && look.is_close() && !is_down_since(look, health, look.watch_began) {
+            return Some(Ruling::Wait(WAITS_FOR_RECOVERY));
+        }
+        let warning = if health.is_up_again() { TOO_EARLY.to_owned() } else { still_failing(&how) };
+        return Some(ServiceEffect { warnings: vec![warning], ..ServiceEffect::default() }.into());
+    }
+    if health.gave_up.is_some() || health.is_left_down {
+        repair(RepairEnd::Failed, "still down, because Docker does not restart it".to_owned())
+    } else if is_down_since(look, health, look.end_of_repair()) {
+        repair(RepairEnd::Failed, format!("still failing, so that was not the cause: {how}"))
+    } else if look.may_wait {
+        Some(Ruling::Wait(WAITS_FOR_RECOVERY))
+    } else {
+        repair(RepairEnd::Unknown, TOO_EARLY.to_owned())
+    }
+}
+
+const TOO_EARLY: &str = "it is too early to tell whether its crashes have stopped";
+
+fn describe_failure(look: &Look<'_>, health: &Health) -> String {
+    let logged = crash_error(look.world, look.service).map(|words| words.message.as_str());
+    clean(logged.unwrap_or_else(|| if health.state.is_trouble() { health.label() } else { "its task has restarted" }))
+}

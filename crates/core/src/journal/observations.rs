@@ -1,0 +1,56 @@
+//! What a ticket records about the steps and services of its change, besides the state of each step.
+
+use std::collections::BTreeSet;
+
+use super::TicketContent;
+use crate::change::StepMark;
+
+const REFUSED: &str = "pinnace.refused";
+const QUIET: &str = "pinnace.quiet";
+
+fn label(mark: StepMark) -> &'static str {
+    match mark {
+        StepMark::Culprit => "pinnace.failed",
+        StepMark::StayedUp => "pinnace.stayed-up",
+        StepMark::RollbackFailed => "pinnace.rollback-failed",
+        StepMark::Returned => "pinnace.returned",
+    }
+}
+
+impl TicketContent {
+    /// True if a step failed before it changed anything. Its letter is that of a rollback, but its image was never tried.
+    pub fn is_refused(&self, step: usize) -> bool {
+        self.steps(REFUSED).contains(&step)
+    }
+
+    pub fn add_refused(&mut self, step: usize) {
+        self.add_step(REFUSED, step);
+    }
+
+    pub fn has_mark(&self, step: usize, mark: StepMark) -> bool {
+        self.steps(label(mark)).contains(&step)
+    }
+
+    pub fn add_mark(&mut self, step: usize, mark: StepMark) {
+        self.add_step(label(mark), step);
+    }
+
+    /// Lists the names of the services whose errors had stopped when the change ended. Such a service may log nothing that shows this.
+    pub(crate) fn quiet_services(&self) -> Vec<String> {
+        self.json(QUIET).unwrap_or_default()
+    }
+
+    pub fn set_quiet_services(&mut self, names: &[String]) {
+        self.set_json(QUIET, (!names.is_empty()).then_some(names));
+    }
+
+    fn steps(&self, label: &str) -> BTreeSet<usize> {
+        self.json(label).unwrap_or_default()
+    }
+
+    fn add_step(&mut self, label: &str, step: usize) {
+        let mut steps = self.steps(label);
+        steps.insert(step);
+        self.set_json(label, Some(steps));
+    }
+}

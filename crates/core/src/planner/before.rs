@@ -1,0 +1,25 @@
+//! Records in a plan how its services and their neighbours fare, for the watch at the end of the change.
+
+use super::{Draft, Inputs};
+use crate::diagnosis::change_watch::neighbours;
+use crate::plan::ServicesBefore;
+use crate::swarm::Service;
+
+pub(super) fn services_before(input: &Inputs<'_>, draft: &Draft<'_>) -> ServicesBefore {
+    let world = input.world;
+    let steps = draft.steps.iter().filter(|step| step.action.is_active());
+    let names = steps.flat_map(|step| step.forecast().iter().map(|task| &task.service).chain([&step.name]));
+    let changed: Vec<&Service> = names.filter_map(|name| world.service_named(name)).collect();
+
+    let mut before = ServicesBefore::default();
+    if !changed.is_empty() && world.troubled() > 0 {
+        let watched = neighbours(world, input.group, &changed).into_iter().chain(changed.iter().copied());
+        let failing = watched.filter(|service| world.state(&service.id).is_trouble());
+        before.failing = failing.map(|service| service.name.clone()).collect();
+    }
+    if input.is_rollback() {
+        let serving = changed.iter().filter(|service| world.is_serving(&service.id));
+        before.serving = serving.map(|service| service.name.clone()).collect();
+    }
+    before
+}

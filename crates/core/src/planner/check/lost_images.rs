@@ -1,0 +1,41 @@
+//! Warns about an update that could not be rolled back, because the image that it replaces is gone.
+
+use super::Checked;
+use super::rollback_without_registry::is_on_all_nodes;
+use crate::finding::{Code, Severity};
+use crate::image::registry::{FactQuery, LookupError};
+use crate::planner::{Draft, Inputs, about};
+use crate::reference::{ImageRef, same};
+
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
+    let mut checked = Checked::default();
+    let Inputs { world, group, facts, .. } = *input;
+    for step in draft.steps.iter().filter(|step| step.action.is_active() && !input.is_rollback()) {
+        let Some((image, service)) = step.image().zip(input.service(step)) else { continue };
+        let (Ok(old), Ok(new)) = (ImageRef::parse(&image.from.image), ImageRef::parse(&image.to.image)) else {
+            continue;
+        };
+        // Nobody goes back to what fails. Only a registry that has just answered is asked, so that no other one delays the plan.
+        let is_asked = old.host == new.host
+            && [&new.text, new.without_digest()].iter().any(|text| facts.image(text).known().is_some());
+        let matters =
+            is_asked && !same(&old.text, &new.text) && !world.state(&service.id).is_trouble() && !step.is_job();
+        let Some(digest) = old.digest.as_ref().filter(|_| matters) else { continue };
+
+        // This look-up costs nothing of a pull allowance.
+        let reference = old.by_digest(digest);
+        if facts.head(&reference).failed() == Some(&LookupError::NotFound) {
+            checked.wants.extend((!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone())));
+            if !is_on_all_nodes(world, facts, group, service, &old) {
+                let message = format!(
+                    "no rollback: the registry no longer has {}, and not all of its nodes have a copy",
+                    old.short(false)
+                );
+                let hint = "push that image again from a node that runs it, or accept that you cannot go back";
+                checked.findings.push(about(service, Severity::Warning, Code::OldImageGone, message).hint(hint));
+            }
+        }
+        checked.wants.push(FactQuery::Digest(reference));
+    }
+    checked
+}

@@ -1,0 +1,27 @@
+//! The lines that say what a change has done to the services that were watched.
+
+use std::collections::BTreeMap;
+
+use super::NAMED;
+use crate::change::{NewsKind, ServiceEffect};
+use crate::text::{clean, grouped_as_met, join_names};
+
+/// Services with the same news share a line. Bad news comes last, unless a later line says how the same service has recovered.
+pub fn effect_lines(
+    effects: &BTreeMap<String, ServiceEffect>,
+    named: impl Fn(&str) -> String,
+) -> Vec<(NewsKind, String)> {
+    let mut all = Vec::new();
+    for (service, effect) in effects {
+        let mut place = NewsKind::Good;
+        for (kind, text) in effect.news() {
+            place = place.max(kind);
+            all.push(((place, kind, text), named(service)));
+        }
+    }
+    let mut lines = grouped_as_met(all);
+    lines.sort_by_key(|((place, ..), _)| *place);
+    let line =
+        |((_, kind, text), names): (_, Vec<String>)| (kind, clean(&format!("{}: {text}", join_names(&names, NAMED))));
+    lines.into_iter().map(line).collect()
+}

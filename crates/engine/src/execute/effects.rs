@@ -1,0 +1,151 @@
+//! Runs the watch at the end of a change, and fails the steps that have broken a service.
+//!
+//! The watch ends before the ticket does, so whoever takes over an interrupted change watches it again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::change::{
+    ChangeEventKind, ChangeState, Decision, Harm, OperatorCommand, Progress, ServiceEffect, StepMark,
+};
+use pinnace_core::diagnosis::change_watch::{Patience, WatchedChange};
+use pinnace_core::plan::{Inverse, StepState};
+use pinnace_core::text::problem::Problem;
+
+use super::lease::LeaseLost;
+use super::run::ChangeRun;
+use crate::change_watch::ChangeWatcher;
+
+impl ChangeRun {
+    fn watched_change(&self, progress: &Progress) -> WatchedChange {
+        WatchedChange::of(&self.record.plan, progress, self.claimed, self.options.settle, self.options.stuck)
+    }
+
+    /// Begins to read the logs once all new tasks are up.
+    pub(super) fn read_ahead(&mut self) {
+        if !self.watch.ahead.is_empty()
+            || self.options.settle.is_zero()
+            || !self.progress.is_only_watched(&self.record.plan)
+        {
+            return;
+        }
+        let mut finished = self.progress.clone();
+        for step in finished.steps.iter_mut().filter(|step| step.state == StepState::Updating) {
+            step.state = StepState::Done;
+        }
+        self.watch.ahead.spawn(ChangeWatcher::read_ahead(self.cluster.clone(), self.watched_change(&finished)));
+    }
+
+    /// Watches the services before the change ends, or before a deploy that may yet be rolled back does something irreversible.
+    /// Returns whether the decision has to be made again.
+    pub(super) async fn watch_before(&mut self, decision: &Decision) -> Result<bool, LeaseLost> {
+        let patience = match decision {
+            _ if self.doubt.is_some() || !self.policies.is_empty() => return Ok(false),
+            Decision::Forward(_) if self.options.fails_on_errors && self.relies_on_servers(decision) => {
+                Patience::ForRequests
+            }
+            Decision::End(ChangeState::Done) => Patience::ForRequests,
+            Decision::End(ChangeState::Failed | ChangeState::RolledBackByUser) => Patience::ForRecovery,
+            Decision::End(_) | Decision::EndKeeping(_) => Patience::None,
+            _ => return Ok(false),
+        };
+        if self.watch.watched_states == self.progress.letters() {
+            return Ok(false);
+        }
+        self.watch_services(patience).await;
+        if patience == Patience::ForRequests && self.progress.order != Some(OperatorCommand::KeepAsIs) {
+            self.fail_harmful_steps().await?;
+        }
+        Ok(true)
+    }
+
+    /// Watches with no more than this patience. An order ends the watch.
+    pub(super) async fn watch_services(&mut self, patience: Patience) {
+        self.watch.watched_states = self.progress.letters();
+        let mut change = self.watched_change(&self.progress);
+        if let Some(since) = self.watch.harm_found {
+            let harmed = self.progress.effects.iter().filter(|(_, effect)| effect.harm.is_some());
+            change = change.undone_for(harmed.map(|(name, _)| name.clone()).collect(), since);
+        }
+        let is_ended = self.obeyed.contains(&OperatorCommand::EndWatch) || self.progress.order.is_some();
+        change.patience = if is_ended { Patience::None } else { change.patience.min(patience) };
+        if self.options.settle.is_zero() {
+            change = change.without_neighbours();
+            change.patience = Patience::None;
+        }
+        if change.is_empty() {
+            return;
+        }
+
+        let earlier = self.watch.ahead.join_next().await.and_then(Result::ok).flatten();
+        let effects = match Box::pin(ChangeWatcher::begin(&self.cluster, change.clone(), earlier)).await {
+            Ok(watcher) => Box::pin(self.follow(watcher)).await,
+            Err(fault) => ChangeWatcher::not_begun(&change, &fault),
+        };
+        for (service, later) in effects {
+            // After a rollback, the harm stays on record beside the recovery.
+            let effect = match self.progress.effects.get(&service).filter(|earlier| earlier.harm.is_some()) {
+                Some(earlier) => ServiceEffect { repair: later.repair, ..earlier.clone() },
+                None => later,
+            };
+            self.emit(ChangeEventKind::Watched { service, effect: Box::new(effect) });
+        }
+    }
+
+    async fn follow(&mut self, mut watcher: ChangeWatcher) -> BTreeMap<String, ServiceEffect> {
+        while let Some(text) = watcher.look().await {
+            if text != self.progress.awaited {
+                self.emit(ChangeEventKind::Awaits { text });
+            }
+            tokio::time::sleep(ChangeWatcher::PAUSE).await;
+            if !self.orders.is_empty() || self.keeper.lost().is_some() {
+                break;
+            }
+        }
+        if !self.progress.awaited.is_empty() {
+            self.emit(ChangeEventKind::Awaits { text: String::new() });
+        }
+        watcher.end()
+    }
+
+    /// A refresh rolls back for any harm, and other updates for crashes. For the rest, the operator has to ask with `--on-errors`.
+    async fn fail_harmful_steps(&mut self) -> Result<(), LeaseLost> {
+        let record = self.record.clone();
+        let plan = &record.plan;
+        let mut failed = BTreeSet::new();
+        for (service, effect) in self.progress.effects.clone() {
+            let Some(harm) = &effect.harm else { continue };
+            let is_asked_for = self.options.fails_on_errors && effect.is_broken();
+            if !(plan.refresh
+                || is_asked_for
+                || (effect.crashes() && plan.is_update() && !self.has_gone_beyond_servers()))
+            {
+                continue;
+            }
+            for &at in &effect.culprits {
+                let step = &plan.steps[at];
+                let can_go_back = step.inverse() == Inverse::Restore && (plan.refresh || !step.is_member());
+                if self.state_of(at) != StepState::Done || !can_go_back || !failed.insert(at) {
+                    continue;
+                }
+                // The journal keeps this text, so it quotes no log.
+                let why = match harm {
+                    Harm::Crashes(_) if step.name != service => format!("{service} began to crash after this update"),
+                    _ if step.name != service => format!("{service} began to fail after this update"),
+                    Harm::Crashes(_) => "its tasks began to crash after they had settled".to_owned(),
+                    Harm::Errors => "its new tasks keep logging an error that the old ones did not".to_owned(),
+                    Harm::Refusals { .. } => "its new tasks refuse requests that the old ones served".to_owned(),
+                };
+                self.fail(at, Problem::new(why, ""));
+                self.add_mark(at, StepMark::Culprit);
+                if step.name != service || !effect.crashes() {
+                    self.add_mark(at, StepMark::StayedUp);
+                }
+            }
+        }
+        if failed.is_empty() {
+            return Ok(());
+        }
+        self.watch.harm_found = Some(self.cluster.docker.clock().now());
+        self.mark_all(&Vec::from_iter(failed), StepState::Failed).await
+    }
+}

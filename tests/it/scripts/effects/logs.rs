@@ -1,0 +1,82 @@
+//! What a change makes of the logs of its new tasks, and of the services that keep theirs.
+
+use super::*;
+
+const SERVED: &str = "env = ['SIM_LOGS=GET /products 200']";
+const TIMEOUT: &str = "ERROR upstream timed out while connecting to http://store:8080/";
+const NO_TICK: &str = "✓ shop_store";
+
+/// Returns a swarm with a proxy in another stack, whose task has been logging these lines for 300 s.
+async fn with_proxy(lines: &[&str]) -> Swarm {
+    let proxy = format!(
+        "[[image]]\nref = '{HUB}/nginx:1'\n[[service]]\nname = 'edge_proxy'\nstack = 'edge'\nimage = '{HUB}/nginx:1'\n\
+         pinned = true\nnetworks = ['shop_default']\n"
+    );
+    let swarm = Swarm::of(&scenario("", "", &proxy));
+    let lines: Vec<String> =
+        lines.iter().enumerate().map(|(nth, line)| format!("SIM_LOGS_EVERY_{nth}={line}")).collect();
+    set_variables(&swarm, "edge_proxy", &Vec::from_iter(lines.iter().map(String::as_str)));
+    pass(302).await;
+    swarm
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_version_that_refuses_all_requests_is_no_success() {
+    let refusing = || shop(SERVED, "env = ['SIM_LOGS=GET /products 404']");
+    let swarm = refusing();
+    insta::assert_snapshot!(all_output(&swarm.at("node-1").run(&REFRESH).await.exit(1)));
+    assert_eq!(tag(&swarm, STORE), "1.0.0");
+
+    let said = refusing().at("node-1").run(&[&UPDATE[..], &["--json"]].concat()).await.exit(5).json();
+    assert_eq!((&said["outcome"], &said["broken"][0]["kind"]), (&json!("needs-attention"), &json!("refusals")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_proxy_may_refuse_requests_until_it_has_found_its_routes() {
+    let swarm = shop(SERVED, "env = ['SIM_LOGS=GET /products 404', 'SIM_LOGS_LATER=18 GET /products 200']");
+    swarm.at("node-1").run(&REFRESH).await.exit(0);
+    assert_eq!(tag(&swarm, STORE), "1.0.1");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_that_brings_errors_stays_and_exits_with_5() {
+    let swarm = shop(SERVED, "env = ['SIM_LOGS=GET /products 500']");
+    let said = swarm.at("node-1").run(&UPDATE).await.exit(5);
+    says(&said, &["✖ shop_store: its new tasks failed", "undoes it"]);
+    assert!(tag(&swarm, STORE) == "1.0.1" && !said.has(NO_TICK) && !said.err.contains("--on-errors"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_proxy_in_another_stack_counts_if_it_keeps_failing_after_the_update() {
+    for (failures, exit) in [("1000@305.. GET / 502", 5), ("1000@305..330 GET / 502", 0)] {
+        let good = if exit == 0 { "1000@330.. GET / 200" } else { "1000@1..2 GET / 200" };
+        let swarm = with_proxy(&["1000@1..305 GET / 200", failures, good]).await;
+        let said = swarm.at("node-1").run(&UPDATE).await.exit(exit);
+        assert_eq!(said.has("✖ edge_proxy: since this change, it has failed"), exit == 5, "{said:?}");
+        assert_eq!(state(&swarm, "edge_proxy").await == "ok", exit == 0);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repair_reports_on_the_errors_of_another_service() {
+    let (going_on, ending) = (format!("1000@100.. {TIMEOUT}"), format!("1000@100..305 {TIMEOUT}"));
+    for (lines, exit, verdict, after) in [
+        (&[going_on.as_str()][..], 5, "! edge_proxy: its errors go on, so that was not the cause", "errors"),
+        // No later line shows that the error has stopped, so `status` knows that only from the change.
+        (&[ending.as_str()], 0, "✓ edge_proxy: its errors have stopped: none in", "ok"),
+        (&["1000@100..305 GET / 502", "1000@305.. GET / 200"], 0, "✓ edge_proxy: its errors have stopped: 0 of", "ok"),
+        (&["1000@100..305 GET / 502"], 0, "! edge_proxy: it is too early to tell", "errors"),
+    ] {
+        let swarm = with_proxy(lines).await;
+        says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(exit), &[verdict]);
+        assert_eq!(state(&swarm, "edge_proxy").await, after, "{lines:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_update_does_not_wait_for_errors_that_it_was_not_meant_to_end() {
+    let swarm = with_proxy(&["1000@100.. GET / 502"]).await;
+    let said = swarm.at("node-1").run(&UPDATE).await.exit(0);
+    says(&said, &["! edge_proxy: still failing, as before this change"]);
+    assert!(said.took.as_secs() < 20, "{said:?}");
+}
