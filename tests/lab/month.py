@@ -96,7 +96,7 @@ def play(month):
     month.database = builds.postgres("15.2")
     expect("a new database with a migration", release("2.5", 10), 0, "2.5", 10)
     month.database = builds.postgres("15.3")
-    expect("a new database alone", month.start("2.5"), 0, "2.5", 10, "worker: still works")
+    expect("a new database alone", month.start("2.5"), 0, "2.5", 10, "worker: no new failures seen")
 
     answers = list(month.customer.answers)
     statuses = collections.Counter(answer["status"] for answer in answers)

@@ -103,7 +103,7 @@ impl TaskLine {
     }
 
     /// True if the task's program has started, and has ended with an error.
-    pub(crate) fn has_crashed(&self) -> bool {
+    pub fn has_crashed(&self) -> bool {
         self.is_over() && !self.error.is_empty() && has_started(&self.state.clone().into(), &self.error)
     }
 

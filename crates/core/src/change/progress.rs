@@ -59,13 +59,11 @@ pub struct StepProgress {
     pub doubt: Option<String>,
     /// Set if it was done, and is watched again.
     pub has_relapsed: bool,
-    /// Set if the watch at the end blames it for a service that no longer works.
-    has_done_harm: bool,
+    /// The names of the services that the watch at the end blames it for.
+    pub(crate) harmed: BTreeSet<String>,
     pub marks: BTreeSet<StepMark>,
-    /// Set if a task with the step's target was seen to crash.
-    pub(crate) has_target_crashed: bool,
-    /// Set if a task was seen to crash after the step was rolled back.
-    pub(crate) has_origin_crashed: bool,
+    /// The directions in which one of its new tasks was seen to crash.
+    pub(crate) crashed_in: Vec<Direction>,
     /// Since when all of its new tasks are up, and have passed their checks.
     pub(crate) up_since: Option<Time>,
 }
@@ -94,7 +92,7 @@ impl StepProgress {
 
     /// True if the step deserves no tick even when it is done: it broke a service, or only stands because its rollback failed.
     pub fn is_no_success(&self) -> bool {
-        self.has_done_harm || self.has_returned()
+        !self.harmed.is_empty() || self.has_returned()
     }
 
     /// Returns whether its first new task was last seen before its health check had passed.
@@ -339,7 +337,9 @@ impl Progress {
             ChangeEventKind::Awaits { text } => self.awaited.clone_from(text),
             ChangeEventKind::Watched { service, effect } => {
                 for at in effect.culprits.iter().filter(|_| effect.harm.is_some()) {
-                    self.steps.get_mut(*at).into_iter().for_each(|step| step.has_done_harm = true);
+                    if let Some(step) = self.steps.get_mut(*at) {
+                        step.harmed.insert(service.clone());
+                    }
                 }
                 self.effects.insert(service.clone(), (**effect).clone());
             }
@@ -428,12 +428,11 @@ impl Progress {
                     let mut fresh = tasks.iter().filter(|task| task.fresh);
                     step.has_started = Some(fresh.any(|task| has_started(&task.state.clone().into(), &task.error)));
                 }
-                let crashed = if step.direction == Direction::Forward {
-                    &mut step.has_target_crashed
-                } else {
-                    &mut step.has_origin_crashed
-                };
-                *crashed |= tasks.iter().any(|task| task.fresh && task.has_crashed());
+                if tasks.iter().any(|task| task.fresh && task.has_crashed())
+                    && !step.crashed_in.contains(&step.direction)
+                {
+                    step.crashed_in.push(step.direction);
+                }
                 let is_up = matches!(wait, None | Some(Wait::MonitorPeriod)) && !tasks.is_empty();
                 step.up_since = step.up_since.or(Some(event.at)).filter(|_| is_up);
                 step.tasks.clone_from(tasks);

@@ -12,10 +12,13 @@ pub(super) fn services_before(input: &Inputs<'_>, draft: &Draft<'_>) -> Services
     let changed: Vec<&Service> = names.filter_map(|name| world.service_named(name)).collect();
 
     let mut before = ServicesBefore::default();
-    if !changed.is_empty() && world.troubled() > 0 {
+    if !changed.is_empty() {
+        // A service whose tasks crash only after a minute looks healthy in between.
+        let fails = |service: &&Service| {
+            world.health(&service.id).is_some_and(|health| health.state.is_trouble() || health.is_up_again())
+        };
         let watched = neighbours(world, input.group, &changed).into_iter().chain(changed.iter().copied());
-        let failing = watched.filter(|service| world.state(&service.id).is_trouble());
-        before.failing = failing.map(|service| service.name.clone()).collect();
+        before.failing = watched.filter(fails).map(|service| service.name.clone()).collect();
     }
     if input.is_rollback() {
         let serving = changed.iter().filter(|service| world.is_serving(&service.id));

@@ -72,6 +72,11 @@ pub type Calls = BTreeMap<Ipv4Addr, Option<(ServiceId, NodeId)>>;
 pub(crate) const MOST_CALLS: usize = 64;
 
 impl LastWords {
+    /// True if the error is about the connection to another host.
+    pub fn is_about_peer(&self) -> bool {
+        self.topic.is_about_peer()
+    }
+
     /// For a text that names no host and no variable.
     pub(crate) fn of(text: &str, topic: Topic) -> Self {
         Self {

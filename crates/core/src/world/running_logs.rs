@@ -163,7 +163,7 @@ impl RunningLog {
     /// Ends the errors that have not occurred since a time at which the service was known to be quiet.
     fn end_errors(&mut self, quiet_at: Time) {
         for error in self.errors.iter_mut().filter(|error| error.last < quiet_at) {
-            error.quiet = error.quiet.max(quiet_at.since(error.last));
+            error.quiet = error.quiet.max(error.telling_pause() + SLACK);
         }
         self.errors.sort_by_key(|error| !error.goes_on());
     }

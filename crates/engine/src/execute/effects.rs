@@ -61,10 +61,11 @@ impl ChangeRun {
     /// Watches with no more than this patience. An order ends the watch.
     pub(super) async fn watch_services(&mut self, patience: Patience) {
         self.watch.watched_states = self.progress.letters();
+        self.forget_replaced_versions();
         let mut change = self.watched_change(&self.progress);
         if let Some(since) = self.watch.harm_found {
             let harmed = self.progress.effects.iter().filter(|(_, effect)| effect.harm.is_some());
-            change = change.undone_for(harmed.map(|(name, _)| name.clone()).collect(), since);
+            change = change.undone_for(harmed.map(|(name, _)| name.clone()), since);
         }
         let is_ended = self.obeyed.contains(&OperatorCommand::EndWatch) || self.progress.order.is_some();
         change.patience = if is_ended { Patience::None } else { change.patience.min(patience) };
@@ -88,6 +89,18 @@ impl ChangeRun {
                 None => later,
             };
             self.emit(ChangeEventKind::Watched { service, effect: Box::new(effect) });
+        }
+    }
+
+    /// Of a version that has been rolled back, only what went wrong is still worth telling.
+    fn forget_replaced_versions(&mut self) {
+        for (_, step) in self.steps_in(|state| state == StepState::RolledBack) {
+            if let Some(ServiceEffect { harm, culprits, new_error, .. }) =
+                self.progress.effects.get(&step.name).cloned()
+            {
+                let effect = Box::new(ServiceEffect { harm, culprits, new_error, ..ServiceEffect::default() });
+                self.emit(ChangeEventKind::Watched { service: step.name, effect });
+            }
         }
     }
 

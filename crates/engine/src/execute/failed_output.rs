@@ -1,18 +1,20 @@
-//! The log of a task that still runs when its step fails, as at a gate. Once the rollback has stopped that task, nothing marks it
-//! as the one that failed, and the end of its log is about its shutdown. Of a job it is the log of the run that failed.
+//! Reads the logs of a step that fails: to quote them, and to tell whether the step's own version is at fault.
 
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEventKind, TaskLine};
+use pinnace_core::change::{ChangeEventKind, StepMark, TaskLine};
+use pinnace_core::plan::Direction;
 use pinnace_core::swarm::postmortem::Postmortem;
 
-use super::run::ChangeRun;
+use super::run::{ChangeRun, Turn};
 
 const LINES: usize = 10;
 /// The most time by which a silent node delays the rollback.
 const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ChangeRun {
+    /// Quotes a task that still runs when its step fails, as at a gate. Once the rollback has stopped that task, nothing marks it as the
+    /// one that failed, and the end of its log is about its shutdown. For a job, the run that failed is quoted.
     pub(super) async fn quote_output(&mut self, at: usize) {
         let tasks = &self.progress.steps[at].tasks;
         let failed_run =
@@ -22,6 +24,27 @@ impl ChangeRun {
             found.output.drain(..found.output.len().saturating_sub(LINES));
             self.emit(ChangeEventKind::Quoted { unit: at, output: found.output });
         }
+    }
+
+    /// Returns what the ticket has to record about a step whose tasks have failed.
+    pub(super) async fn mark_of_failure(&self, turn: Turn<'_>) -> Option<StepMark> {
+        let plan = &self.record.plan;
+        let mark = match turn.direction {
+            Direction::Forward if !plan.is_rollback() => return plan.names_culprits().then_some(StepMark::Culprit),
+            Direction::Forward => StepMark::Culprit,
+            Direction::Back => turn.step.image().map(|_| StepMark::RollbackFailed)?,
+        };
+        (!self.may_only_lack_server(turn.at).await).then_some(mark)
+    }
+
+    /// True if a task crashed with a connection error after the change had restarted another service. No other version would help then.
+    async fn may_only_lack_server(&self, at: usize) -> bool {
+        let crashed = self.progress.steps[at].tasks.iter().find(|task| task.fresh && task.has_crashed());
+        let Some(task) = crashed.filter(|_| self.progress.disturbing_since(&self.record.plan, at).is_some()) else {
+            return false;
+        };
+        let words = self.read_output(&task.id).await.and_then(|output| output.last_words.ok().flatten());
+        words.is_some_and(|words| words.is_about_peer())
     }
 
     pub(super) async fn read_output(&self, task: &str) -> Option<Postmortem> {

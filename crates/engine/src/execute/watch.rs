@@ -4,9 +4,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{
-    ChangeEventKind, OperatorCommand, Question, StepMark, StepPhase, TaskLine, Wait, next_to_provide,
-};
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine, Wait, next_to_provide};
 use pinnace_core::plan::{Direction, StepState};
 use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::text::problem::Problem;
@@ -173,10 +171,8 @@ async fn record(
     if let Some(mut problem) = problem {
         if state != StepState::Superseded {
             problem = observer.explain(run, turn, problem).await;
-            if is_forward && run.record.plan.names_culprits() {
-                run.add_mark(turn.at, StepMark::Culprit);
-            } else if !is_forward && turn.step.image().is_some() {
-                run.add_mark(turn.at, StepMark::RollbackFailed);
+            if let Some(mark) = run.mark_of_failure(turn).await {
+                run.add_mark(turn.at, mark);
             }
         }
         run.fail(turn.at, problem);

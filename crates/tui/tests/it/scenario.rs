@@ -58,6 +58,21 @@ pub fn found(state: &mut State, reference: &str, digit: char) -> Vec<Effect> {
         FactUpdate::Login(host, Fact::Known { value: false, at: NOW, via: FactSource::Curated }),
     ));
     effects.extend(learned(state, FactUpdate::Versions(versions())));
+    effects.extend(answer_old_images(state));
+    effects
+}
+
+/// Answers that the registry still has the images that the open plan would replace.
+fn answer_old_images(state: &mut State) -> Vec<Effect> {
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { return Vec::new() };
+    let mut effects = Vec::new();
+    for want in plan.shown.wants.clone() {
+        if let FactQuery::Digest(reference) = want {
+            let value = ImageRef::parse(&reference).unwrap().digest.unwrap();
+            let fact = Fact::Known { value, at: NOW, via: FactSource::Registry };
+            effects.extend(learned(state, FactUpdate::Digest(reference, fact, None)));
+        }
+    }
     effects
 }
 

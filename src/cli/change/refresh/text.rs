@@ -166,7 +166,9 @@ pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
 /// Requests that were answered are no news in the morning.
 fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
     let mut effects = progress.effects.clone();
-    effects.values_mut().for_each(|effect| effect.requests = None);
+    for effect in effects.values_mut() {
+        effect.requests = None;
+    }
     effect_lines(&effects, str::to_owned).into_iter().map(|(_, text)| ("seen", text)).collect()
 }
 

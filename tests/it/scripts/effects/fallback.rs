@@ -49,6 +49,21 @@ async fn so_does_a_rollback_that_an_operator_has_asked_for() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_client_does_not_return_because_its_server_is_slow_to_start() {
+    let swarm = Swarm::of(&scenario("", "", &format!("[[image]]\nref = '{HUB}/app:1.0.1'\n")));
+    set_variables(&swarm, STORE, &["SIM_STARTS=40"]);
+    pass(900).await;
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "shop", "--pin", "store=1.0.1", "--pin", "worker=1.0.1", "--settle", "60"]).await.exit(0);
+    pass(900).await;
+    let said = operator.run(&["rollback", "shop#1", "--ack"]).await;
+    pass(120).await;
+    assert!(said.has("shop_worker: crashed"), "{said:?}");
+    // Docker paused the update at the first crash, and keeps that state although the next task runs.
+    assert_eq!([tag(&swarm, WORKER), state(&swarm, WORKER).await], ["1.0.0", "paused"], "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn if_both_versions_crash_neither_is_advised() {
     for is_by_pinnace in [true, false] {
         let swarm = shop(OLD, CONVERTS_AND_CRASHES);

@@ -15,7 +15,7 @@ async fn with_proxy(lines: &[&str]) -> Swarm {
     let swarm = Swarm::of(&scenario("", "", &proxy));
     let lines: Vec<String> =
         lines.iter().enumerate().map(|(nth, line)| format!("SIM_LOGS_EVERY_{nth}={line}")).collect();
-    set_variables(&swarm, "edge_proxy", &Vec::from_iter(lines.iter().map(String::as_str)));
+    set_variables(&swarm, "edge_proxy", &lines.iter().map(String::as_str).collect::<Vec<_>>());
     pass(302).await;
     swarm
 }
@@ -79,4 +79,39 @@ async fn an_update_does_not_wait_for_errors_that_it_was_not_meant_to_end() {
     let said = swarm.at("node-1").run(&UPDATE).await.exit(0);
     says(&said, &["! edge_proxy: still failing, as before this change"]);
     assert!(said.took.as_secs() < 20, "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn errors_that_had_stopped_before_a_change_hide_nothing_and_alarm_nobody() {
+    let bursts = [format!("1000@200..210 {TIMEOUT}"), format!("1000@255..280 {TIMEOUT}")];
+    let swarm = with_proxy(&[&bursts[0], &bursts[1]]).await;
+    let said = swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0);
+    assert!(!said.has("edge_proxy") && said.took.as_secs() < 20, "{said:?}");
+
+    let swarm = with_proxy(&[&bursts[0], &bursts[1], &format!("1000@305.. {TIMEOUT}")]).await;
+    says(
+        &swarm.at("node-1").run(&UPDATE).await.exit(5),
+        &["✖ edge_proxy: since this change, it has logged this error"],
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_agrees_that_errors_have_stopped_although_they_came_in_bursts() {
+    let swarm = with_proxy(&[&format!("1000@200..210 {TIMEOUT}"), &format!("1000@255..305 {TIMEOUT}")]).await;
+    says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0), &["✓ edge_proxy: its errors have stopped"]);
+    assert_eq!(state(&swarm, "edge_proxy").await, "ok");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_compares_the_logs_of_the_tasks_that_it_moves() {
+    // The store fails for the first five minutes of each task, or always.
+    for (variables, exit) in
+        [(["SIM_LOGS=GET / 500", "SIM_LOGS_LATER=300 GET / 200"], 5), (["SIM_LOGS=GET / 500", "A=1"], 0)]
+    {
+        let swarm = shop("", "");
+        set_variables(&swarm, STORE, &variables);
+        pass(4000).await;
+        let said = swarm.at("node-1").run(&["node", "drain", &store_node(&swarm), "--ack"]).await.exit(exit);
+        assert_eq!(said.has("✖ shop_store: its new tasks failed"), exit == 5, "{said:?}");
+    }
 }

@@ -64,6 +64,13 @@ fn deploy_store(swarm: &Swarm, tag: &str) {
     swarm.sim.with(|world| merge_spec(world, STORE, &over)).unwrap();
 }
 
+fn store_node(swarm: &Swarm) -> String {
+    swarm.sim.with(|world| {
+        let task = world.tasks_of(&world.find_service(STORE).unwrap().id).max_by_key(|task| task.created).unwrap();
+        task.node.as_ref().unwrap().to_string()
+    })
+}
+
 /// Returns the state that `status` shows for a service.
 async fn state(swarm: &Swarm, service: &str) -> String {
     let status = swarm.at("node-2").run(&["status", service, "--json"]).await.json();

@@ -40,13 +40,6 @@ async fn store_tasks(swarm: &Swarm) -> Vec<(String, String, String)> {
     swarm.tasks(&[STORE]).await
 }
 
-fn store_node(swarm: &Swarm) -> String {
-    swarm.sim.with(|world| {
-        let task = world.tasks_of(&world.find_service(STORE).unwrap().id).max_by_key(|task| task.created).unwrap();
-        task.node.as_ref().unwrap().to_string()
-    })
-}
-
 /// Runs a change of the store. The worker begins or stops to crash as soon as the store has a new task.
 async fn play(kind: Kind, client: Client) -> (Swarm, Said) {
     let text = scenario("", "", "");
@@ -160,8 +153,18 @@ async fn a_client_that_only_crashes_while_its_server_starts_fails_no_update() {
     set_variables(&swarm, STORE, &["SIM_STARTS=70"]);
     pass(900).await;
     let said = swarm.at("node-1").run(&UPDATE).await.exit(0);
-    says(&said, &["shop_worker: waiting to see whether it recovers"]);
+    says(&said, &["shop_worker: waiting up to 2 min for a recovery"]);
     assert_eq!(state(&swarm, WORKER).await, "ok");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_has_only_just_recovered_is_not_taken_to_be_failing() {
+    let swarm = shop("", "behaviour = 'answers:0'");
+    set_variables(&swarm, STORE, &["SIM_STARTS=20"]);
+    pass(900).await;
+    let operator = swarm.at("node-1");
+    operator.run(&["redeploy", STORE]).await.exit(0);
+    says(&operator.run(&UPDATE).await.exit(1), &["shop_worker: began to crash after this change"]);
 }
 
 #[tokio::test(start_paused = true)]

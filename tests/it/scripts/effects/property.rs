@@ -81,7 +81,7 @@ async fn play(seed: u64, kill: Option<(usize, When)>) -> Result<usize, String> {
             return Ok(0);
         }
         said = swarm.at("node-2").run(&["resume", "shop", "--continue"]).await;
-        story += &format!("killed at {kill:?}\n{}", all_output(&said));
+        story = format!("{story}killed at {kill:?}\n{}", all_output(&said));
     }
 
     // A crash loop looks healthy for moments, and a client needs a few seconds to notice that its server is gone.
@@ -113,7 +113,7 @@ fn no_change_breaks_a_service_silently() {
             Ok(0) => {}
             Ok(writes) => {
                 let mut dice = Dice(seed + 1);
-                let mut kills = sample::moments(writes, 1).into_iter().collect::<Vec<_>>();
+                let mut kills = sample::moments(writes, 1).collect::<Vec<_>>();
                 if !is_exhaustive {
                     kills = vec![dice.one(&kills), dice.one(&kills)];
                 }

@@ -20,7 +20,8 @@ pub(super) fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> O
     steps.find_map(|(at, step)| {
         let own = &progress.steps[at];
         if plan.is_rollback() && !progress.going_back {
-            let has_failed = matches!(own.state, StepState::Failed | StepState::RollingBack);
+            let has_failed = matches!(own.state, StepState::Failed | StepState::RollingBack)
+                && own.marks.contains(&StepMark::Culprit);
             let is_wanted = plan.before.serving.contains(&step.name) && mode.on_failure != OnFailure::Stop;
             return (has_failed && is_wanted && !progress.not_back.contains(&at)).then_some(Decision::RollBack(at));
         }

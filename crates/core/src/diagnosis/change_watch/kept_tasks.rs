@@ -1,10 +1,10 @@
 //! What the log of a service shows that has kept its tasks through a change, such as a client or a proxy.
 
-use super::look::{Look, Ruling, WAITS_FOR_END, WAITS_FOR_RECOVERY, still_failing, unrepaired};
+use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
 use crate::change::{Harm, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
 use crate::diagnosis::cause::has_proxy_image;
-use crate::timeline::activity::{Activity, LoggedError, Weight};
+use crate::timeline::activity::{Activity, LoggedError, Period, Weight};
 use crate::timeline::limits::ERROR_PATIENCE;
 
 pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Ruling {
@@ -12,13 +12,16 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     let is_judged = look.touched.is_some_and(|touched| !touched.may_relapse && touched.disturbs);
     let Some(log) = look.log().filter(|_| !is_judged) else { return ServiceEffect::default().into() };
     let sum = log.sum();
+    // Errors from before the change are left out, or a new failure would look like a continuation of the last one.
+    let began = look.change.began.unwrap_or_default();
+    let errors = sum.part(Period::since(began)).errors(look.now);
+    let is_compared = !sum.covered(Period::before(began)).is_zero();
     let is_new = |error: &&LoggedError| {
         matches!(error.weight, Weight::Firm | Weight::Seldom)
-            && error.is_beginning
-            && Some(error.oldest) >= look.change.began
+            && (is_compared || !look.named_steps(&error.words).is_empty())
             && look.former.as_ref().is_none_or(|former| !former.is_like(error))
     };
-    let new_errors = || log.errors.iter().filter(is_new);
+    let new_errors = || errors.iter().filter(is_new);
     let ruling =
         new_errors().filter(|error| look.is_current(error)).find_map(|error| new_trouble(look, error, sighted));
     if let Some(ruling) = ruling.or_else(|| refusals(look, &sum)) {
@@ -27,7 +30,8 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     match &look.former {
         Some(former) => earlier_trouble(look, former, &sum),
         None => {
-            ServiceEffect { has_gone_quiet: new_errors().any(LoggedError::goes_on), ..ServiceEffect::default() }.into()
+            let is_over = new_errors().next().is_some() && !errors.iter().any(|error| look.is_current(error));
+            ServiceEffect { has_gone_quiet: is_over, ..ServiceEffect::default() }.into()
         }
     }
 }
@@ -52,9 +56,9 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
         && !is_certain
         && (is_by_job || !culprits.is_empty() || (may_be_by_job && attribution.error.is_none()))
     {
-        return Some(Ruling::Wait(WAITS_FOR_RECOVERY));
+        return Some(look.wait_for_recovery(look.end_of_grace()));
     }
-    let new_error = Some(look.new_error(attribution.error?, &attribution));
+    let new_error = Some(attribution.error.map(|_| look.new_error(error, &attribution))?);
     let harm = is_certain.then_some(Harm::Errors);
     Some(ServiceEffect { harm, culprits, new_error, ..ServiceEffect::default() }.into())
 }
@@ -63,7 +67,7 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
 fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
     let harm = look.refusals(sum).filter(|_| has_proxy_image(look.service) || look.is_close())?;
     if look.now < look.end_of_repair() {
-        return look.may_wait.then_some(Ruling::Wait(WAITS_FOR_RECOVERY));
+        return look.may_wait.then(|| look.wait_for_recovery(look.end_of_repair()));
     }
     let culprits = look.change.disturbing_steps().collect();
     Some(ServiceEffect { harm: Some(harm), culprits, ..ServiceEffect::default() }.into())
@@ -71,33 +75,24 @@ fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
 
 /// Says what became of the error that the service was logging before the change.
 fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> Ruling {
-    let latest = look
-        .log()
-        .and_then(|log| log.errors.iter().filter(|error| error.is_like(former)).max_by_key(|error| error.last));
-    let going_on = latest.filter(|error| look.is_current(error) && error.goes_on());
-    let mut effect = ServiceEffect::default();
-    match going_on {
-        Some(error) if !look.prompted_change => effect.warnings.push(still_failing(&error.words.message)),
-        Some(error) => {
-            let is_certain = error.last >= look.end_of_repair();
-            if look.may_wait && !is_certain {
-                return Ruling::Wait(WAITS_FOR_END);
-            }
-            effect.repair = Some(unrepaired(former, error, is_certain));
-        }
-        None => {
-            let repair = look.end_of_error(former, sum);
-            effect.has_gone_quiet = repair.end == RepairEnd::Helped;
-            let quiet_since = latest.map_or(look.watch_began, |error| error.last.max(look.watch_began));
-            if look.may_wait
-                && look.prompted_change
-                && !effect.has_gone_quiet
-                && look.now.since(quiet_since) < ERROR_PATIENCE
-            {
-                return Ruling::Wait(WAITS_FOR_END);
-            }
-            effect.repair = (look.prompted_change || effect.has_gone_quiet).then_some(repair);
-        }
+    let stopped = look.end_of_error(former, sum);
+    if stopped.end == RepairEnd::Helped {
+        return ServiceEffect { repair: Some(stopped), has_gone_quiet: true, ..ServiceEffect::default() }.into();
     }
-    effect.into()
+
+    let errors = look.log().into_iter().flat_map(|log| &log.errors);
+    let latest = errors.filter(|error| error.is_like(former)).max_by_key(|error| error.last);
+    let going_on = latest.filter(|error| look.is_current(error) && error.goes_on());
+    if !look.prompted_change {
+        let warnings = Vec::from_iter(going_on.map(|error| still_failing(&error.words.message)));
+        return ServiceEffect { warnings, ..ServiceEffect::default() }.into();
+    }
+
+    let is_certain = going_on.is_some_and(|error| error.last >= look.end_of_repair());
+    let quiet_since = latest.map_or(look.watch_began, |error| error.last.max(look.watch_began));
+    if look.may_wait && !is_certain && look.now.since(quiet_since) < ERROR_PATIENCE {
+        return Ruling::wait(WAITS_FOR_END);
+    }
+    let repair = going_on.map_or(stopped, |error| unrepaired(former, error, is_certain));
+    ServiceEffect { repair: Some(repair), ..ServiceEffect::default() }.into()
 }

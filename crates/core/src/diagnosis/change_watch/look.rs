@@ -13,17 +13,21 @@ use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::{Time, span};
 use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weight};
-use crate::timeline::limits::{ERROR_PATIENCE, LONGEST_CONFIRMATION, SLACK, USUAL_START};
+use crate::timeline::limits::{LONGEST_CONFIRMATION, SETTLED, SLACK, USUAL_START};
 use crate::world::{RunningLog, UnknownHost, World};
 
-pub(super) const WAITS_FOR_REPEAT: &str = "waiting to see whether an error in its log comes again";
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether its errors have stopped";
-pub(super) const WAITS_FOR_RECOVERY: &str = "waiting to see whether it recovers";
 
 pub(super) enum Ruling {
     /// With what the watch waits for.
-    Wait(&'static str),
+    Wait(String),
     Done(Box<ServiceEffect>),
+}
+
+impl Ruling {
+    pub fn wait(text: &str) -> Self {
+        Self::Wait(text.to_owned())
+    }
 }
 
 impl From<ServiceEffect> for Ruling {
@@ -93,6 +97,10 @@ impl<'a> Look<'a> {
         self.all_up().after(self.change.grace.min(USUAL_START))
     }
 
+    pub fn wait_for_recovery(&self, until: Time) -> Ruling {
+        Ruling::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
+    }
+
     /// True if the change has only just stopped a service that this one may need.
     pub fn may_yet_miss_server(&self) -> bool {
         let may_be_client = !self.uses.is_empty() || has_proxy_image(self.service);
@@ -119,17 +127,16 @@ impl<'a> Look<'a> {
             baseline.read()?.lasting_errors(baseline.first_write)
         } else {
             let began = self.change.began?;
-            let mut errors = log.sum().lasting_errors(began);
-            // If nothing else is logged, no later line shows that an error had stopped by then.
-            errors.retain(|error| {
-                error.weight == Weight::Firm && began.since(error.last) <= error.telling_pause().max(ERROR_PATIENCE)
-            });
+            let before = log.sum().part(Period::before(began));
+            let mut errors = before.lasting_errors(began);
+            // The rule is the one by which a repair has helped, so the next change does not find the same error again.
+            errors.retain(|error| error.weight == Weight::Firm && !error.would_show(before.stretch_after(error)));
             errors
         };
         errors.into_iter().min_by_key(|error| (error.weight, std::cmp::Reverse(error.count)))
     }
 
-    fn named_steps(&self, words: &LastWords) -> Vec<usize> {
+    pub fn named_steps(&self, words: &LastWords) -> Vec<usize> {
         let named = callees(self.world, self.service, words).into_iter();
         named
             .filter_map(|server| self.change.touched.get(&server.name).filter(|touched| touched.disturbs)?.step)

@@ -13,6 +13,7 @@ mod tasks;
 use std::collections::BTreeMap;
 
 use self::look::{Look, Ruling};
+use self::scope::Purpose;
 pub(crate) use self::scope::neighbours;
 pub use self::scope::{Patience, WatchedChange};
 use crate::change::ServiceEffect;
@@ -70,7 +71,9 @@ impl ChangeWatch {
             let mut query = log_query(world, service)?;
             let has_baseline = world.running_log(&service.id).is_some_and(|log| log.baseline.is_some());
             if watch.has_new_tasks && !has_baseline {
-                let written = self.change.began.map(|began| service.last_update().map_or(began, |own| own.min(began)));
+                // After a takeover on another machine, the service's own update may be dated earlier than the change.
+                let updated = service.last_update().filter(|_| !self.change.is_restart);
+                let written = self.change.began.map(|began| updated.map_or(began, |own| own.min(began)));
                 let first_write = written.unwrap_or_else(|| first_write(world, service));
                 query.baseline = Some(BaselineQuery { first_write, is_restart: self.change.is_restart });
             }
@@ -92,10 +95,9 @@ impl ChangeWatch {
     pub fn suspects(&self, world: &World) -> Vec<ServiceId> {
         let is_suspect = |(watch, service): &(&ServiceWatch, &Service)| {
             let error = world.recurring_error(&service.id);
-            let has_new_error =
-                error.is_some_and(|error| watch.has_new_tasks || Some(error.oldest) >= self.change.began);
-            let is_unrepaired =
-                self.change.is_repair && world.health(&service.id).is_some_and(|health| health.is_crashing);
+            let has_new_error = error.is_some_and(|error| watch.has_new_tasks || Some(error.last) >= self.change.began);
+            let is_unrepaired = self.change.purpose != Purpose::Routine
+                && world.health(&service.id).is_some_and(|health| health.is_crashing);
             has_new_error || is_unrepaired || tasks::has_begun_to_crash(world, service, &self.change)
         };
         self.each(world).filter(is_suspect).map(|(watch, _)| watch.id.clone()).collect()
@@ -105,7 +107,7 @@ impl ChangeWatch {
         self.open.iter().filter_map(|watch| Some((watch, world.services.get(&watch.id)?)))
     }
 
-    /// Judges the services by what was read, and says what the watch waits for. `None` once all of them are judged.
+    /// Judges the services by what was read, and says what the watch waits for. `None` once there is nothing to wait for.
     pub fn judge(&mut self, world: &World, now: Time) -> Option<String> {
         let may_wait =
             self.change.patience > Patience::None && now.since(self.began) < self.change.grace + LONGEST_WATCH;
@@ -132,12 +134,15 @@ impl ChangeWatch {
             let Some(look) = Look::new(world, change, watch, *began, now) else { return false };
             // Once one service is known to be broken, waiting for the others would only prolong the outage.
             let may_wait = may_wait && !effects.values().any(ServiceEffect::is_broken);
-            let may_be_reason = !*has_own_trouble && (change.goes_back || has_proxy_image(look.service));
-            let prompted_change = change.is_repair && (look.is_close() || may_be_reason);
+            let prompted_change = match change.purpose {
+                Purpose::Routine => false,
+                Purpose::Repair => look.is_close() || (!*has_own_trouble && has_proxy_image(look.service)),
+                Purpose::Rollback => look.is_close() || !*has_own_trouble,
+            };
             let look = Look { may_wait, prompted_change, ..look };
             let ruling = match tasks::judge(&look) {
                 Some(ruling) => ruling,
-                None if look.may_yet_miss_server() => Ruling::Wait("waiting to see whether it keeps working"),
+                None if look.may_yet_miss_server() => Ruling::wait("waiting to see whether it keeps working"),
                 None if watch.has_new_tasks => new_tasks::judge(&look, &mut watch.sighted),
                 None => kept_tasks::judge(&look, &mut watch.sighted),
             };
@@ -145,13 +150,15 @@ impl ChangeWatch {
                 Ruling::Wait(wait) => waits.push((wait, look.service.name.as_str())),
                 Ruling::Done(effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
                     effects.insert(look.service.name.clone(), *effect);
+                    return false;
                 }
-                Ruling::Done(_) => {}
+                // A client may still fail while the watch waits for another service.
+                Ruling::Done(_) => return !watch.uses.is_empty(),
             }
-            waits.last().is_some_and(|(_, name)| *name == look.service.name)
+            true
         });
-        let (first, _) = *waits.first()?;
-        let names: Vec<&str> = waits.iter().filter(|(wait, _)| *wait == first).map(|(_, name)| *name).collect();
+        let (first, _) = waits.first()?;
+        let names: Vec<&str> = waits.iter().filter(|(wait, _)| wait == first).map(|(_, name)| *name).collect();
         Some(format!("{}: {first}", join_names(&names, 3)))
     }
 }

@@ -1,6 +1,6 @@
 //! What the log of a service shows whose tasks a change has replaced. The log of the old tasks says what is new.
 
-use super::look::{Look, Ruling, WAITS_FOR_END, WAITS_FOR_RECOVERY, WAITS_FOR_REPEAT, still_failing, unrepaired};
+use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
 use super::scope::Patience;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
@@ -20,10 +20,8 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     let attribution = Attribution::of_errors(look.world, look.service).unwrap_or_default();
     let logs = NewTasks { look, log, attribution, sum: log.sum(), is_confirmed: look.is_confirmed(sighted) };
     let may_wait = look.may_wait && look.change.patience >= Patience::ForTrouble;
-    match logs.wait().filter(|_| may_wait && !(logs.is_confirmed && logs.is_marking_decisive())) {
-        Some(wait) => Ruling::Wait(wait),
-        None => logs.effect().into(),
-    }
+    let is_decided = logs.is_confirmed && logs.is_marking_decisive();
+    logs.wait().filter(|_| may_wait && !is_decided).unwrap_or_else(|| logs.effect().into())
 }
 
 /// Many programs log nothing, and no change claims that their logs were checked.
@@ -76,22 +74,25 @@ impl NewTasks<'_> {
         self.look.touched?.step
     }
 
-    fn wait(&self) -> Option<&'static str> {
+    fn wait(&self) -> Option<Ruling> {
         let look = self.look;
         let waited = look.now.since(look.watch_began);
         if self.log.errors.iter().any(|error| self.is_open(error)) {
-            return Some(WAITS_FOR_REPEAT);
+            return Some(Ruling::wait("waiting to see whether an error in its log comes again"));
         }
         let is_in_grace = self.attribution.error.is_some_and(|error| error.last < look.end_of_grace());
-        if (is_in_grace && !self.late_culprits().is_empty()) || self.may_refuse_for_good() {
-            return Some(WAITS_FOR_RECOVERY);
+        if is_in_grace && !self.late_culprits().is_empty() {
+            return Some(look.wait_for_recovery(look.end_of_grace()));
+        }
+        if self.may_refuse_for_good() {
+            return Some(look.wait_for_recovery(look.end_of_repair()));
         }
         if let Some(former) = self.error_to_end() {
-            return (waited < ERROR_PATIENCE && !former.would_show(self.sum.stretch_after(former)))
-                .then_some(WAITS_FOR_END);
+            let is_proven = former.would_show(self.sum.stretch_after(former));
+            return (waited < ERROR_PATIENCE && !is_proven).then(|| Ruling::wait(WAITS_FOR_END));
         }
         let awaits_requests = look.change.patience == Patience::ForRequests && waited < FIRST_REQUESTS;
-        (awaits_requests && self.lacks_requests()).then_some("waiting for requests to its new tasks")
+        (awaits_requests && self.lacks_requests()).then(|| Ruling::wait("waiting for requests to its new tasks"))
     }
 
     /// True if an error may yet decide the outcome.

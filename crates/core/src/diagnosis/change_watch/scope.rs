@@ -28,6 +28,17 @@ pub enum Patience {
     ForRequests,
 }
 
+/// A repair fails if the trouble goes on that it was meant to end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Purpose {
+    #[default]
+    Routine,
+    /// A restart, a new setting, or an update of a failing service. It is about the changed services and their clients, or else a proxy.
+    Repair,
+    /// Nobody rolls back as a matter of routine, so if none of those services was failing, any trouble in the group is the reason.
+    Rollback,
+}
+
 #[derive(Clone, Debug, Default)]
 pub struct WatchedChange {
     /// `None` for the change of another tool.
@@ -39,11 +50,8 @@ pub struct WatchedChange {
     pub(super) grace: Duration,
     /// Until when the clients of a stopped service are watched. A stop has no settle time of its own, in which they could fail.
     pub(super) clients_settle_at: Option<Time>,
-    /// Set if the change is meant to end a trouble, so it fails if that trouble goes on.
-    pub(super) is_repair: bool,
-    /// Set for a rollback. Unlike a restart or a new setting, nobody makes one as a matter of routine.
-    pub(super) goes_back: bool,
-    /// Set if it restarts tasks without changing their revision.
+    pub(super) purpose: Purpose,
+    /// Set if it restarts or moves tasks without changing their revision.
     pub(super) is_restart: bool,
     /// Set if it has run a job, which may have broken any service of the group.
     pub(super) has_run_job: bool,
@@ -85,27 +93,32 @@ impl WatchedChange {
 
     pub fn of(plan: &Plan, progress: &Progress, began: Time, settle: Duration, stuck: Duration) -> Self {
         let mut touched = BTreeMap::new();
+        let mut failing = plan.before.failing.clone();
         for (at, step) in plan.active() {
             let own = &progress.steps[at];
             if own.state == StepState::Untouched || own.is_refused {
                 continue;
             }
+            // The deploy has been rolled back for this client, which may have recovered since.
+            if step.watches_client() && own.state == StepState::Failed {
+                failing.insert(step.name.clone());
+                continue;
+            }
             let is_done = own.state == StepState::Done && own.direction == Direction::Forward;
-            let is_server = step.node().is_none() && (step.may_relapse() || step.watches_client());
-            let service = TouchedService {
+            let service = |name: &String, has_new_tasks: bool, is_server: bool| TouchedService {
                 step: Some(at),
                 disturbs: step.changes_service() && !step.is_job(),
-                has_new_tasks: is_done && replaces_tasks(step) && !progress.effects.contains_key(&step.name),
-                may_relapse: is_done && is_server && !plan.before.failing.contains(&step.name),
+                has_new_tasks: is_done && has_new_tasks && !progress.effects.contains_key(name),
+                may_relapse: is_done && is_server && !plan.before.failing.contains(name),
                 done_at: own.ended,
             };
             if step.node().is_none() {
-                touched.insert(step.name.clone(), service);
+                let is_server = step.may_relapse() || step.watches_client();
+                touched.insert(step.name.clone(), service(&step.name, replaces_tasks(step), is_server));
             }
             // A plan warns about the tasks that a drain leaves without a node, so only those that move count.
             for task in step.forecast().iter().filter(|task| task.has_to_move()) {
-                touched
-                    .insert(task.service.clone(), TouchedService { disturbs: true, has_new_tasks: false, ..service });
+                touched.insert(task.service.clone(), service(&task.service, true, true));
             }
         }
         let stops = plan.active().filter(|(_, step)| stops_service(step));
@@ -116,20 +129,20 @@ impl WatchedChange {
             all_up: progress.all_up_since(plan),
             patience: if plan.deploys_file() || plan.refresh { Patience::ForRequests } else { Patience::ForTrouble },
             grace: grace(plan, stuck),
-            is_repair: is_repair(plan),
-            goes_back: plan.goes_back(),
-            is_restart: plan.kind == PlanKind::Redeploy,
+            purpose: purpose(plan),
+            is_restart: matches!(plan.kind, PlanKind::Redeploy | PlanKind::Nodes),
             has_run_job: plan.active().any(|(at, step)| step.is_job() && step.rolls_out() && progress.carries(at)),
             group: Some(plan.group.clone()),
             touched,
-            failing: plan.before.failing.clone(),
+            failing,
         }
     }
 
     /// Turns the watch into one over the rollback of a change that broke these services.
     #[must_use]
-    pub fn undone_for(self, broken: BTreeSet<String>, since: Time) -> Self {
-        Self { began: Some(since), is_repair: true, failing: broken, ..self }
+    pub fn undone_for(mut self, broken: impl Iterator<Item = String>, since: Time) -> Self {
+        self.failing.extend(broken);
+        Self { began: Some(since), purpose: Purpose::Repair, ..self }
     }
 
     /// Leaves out the services that the change has not touched.
@@ -159,9 +172,9 @@ impl WatchedChange {
             touched.extend((how.has_new_tasks || self.group.is_some()).then_some(service));
             if let Some(step) = how.step.filter(|_| how.disturbs) {
                 disturbed.push(service);
-                clients(world, &[service])
-                    .into_iter()
-                    .for_each(|client| uses.entry(&client.name).or_default().push(step));
+                for client in clients(world, &[service]) {
+                    uses.entry(&client.name).or_default().push(step);
+                }
             }
         }
         let mut others = self.group.as_ref().map(|group| neighbours(world, group, &disturbed)).unwrap_or_default();
@@ -183,15 +196,21 @@ fn replaces_tasks(step: &Step) -> bool {
 }
 
 /// A stack file or a refresh is applied whatever is failing, so neither counts as a repair.
-fn is_repair(plan: &Plan) -> bool {
+fn purpose(plan: &Plan) -> Purpose {
     let mends = |step: &Step| {
         plan.before.failing.contains(&step.name) || step.replicas().is_some_and(|replicas| replicas.from == 0)
     };
     let is_routine = plan.deploys_file() || plan.refresh;
-    plan.goes_back()
-        || plan.is_hotfix()
+    if plan.goes_back() {
+        Purpose::Rollback
+    } else if plan.is_hotfix()
         || plan.kind == PlanKind::Redeploy
         || (!is_routine && plan.active().any(|(_, step)| mends(step)))
+    {
+        Purpose::Repair
+    } else {
+        Purpose::Routine
+    }
 }
 
 /// Without a health check, nothing shows when a server is ready. An update gives it the whole stuck time, as a deploy does, because a

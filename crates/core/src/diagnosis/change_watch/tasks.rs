@@ -1,7 +1,7 @@
 //! Whether the tasks of a watched service crash. A step judges the tasks of its own service, so this is about the time after the step,
 //! and about the services that have no step.
 
-use super::look::{Look, Ruling, WAITS_FOR_RECOVERY, still_failing};
+use super::look::{Look, Ruling, still_failing};
 use super::scope::WatchedChange;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::cause::crash_error;
@@ -9,7 +9,7 @@ use crate::swarm::{HealthState, Service};
 use crate::text::clean;
 use crate::time::Time;
 use crate::timeline::limits::SETTLED;
-use crate::timeline::{Health, Workload};
+use crate::timeline::{Health, Run, Workload};
 use crate::world::World;
 
 /// `None` if the tasks give nothing to report, so the log decides.
@@ -26,22 +26,28 @@ pub(super) fn judge(look: &Look<'_>) -> Option<Ruling> {
     let culprits = look.culprits_of_crash();
     let is_certain = !culprits.is_empty() && is_down_since(look, health, look.end_of_grace());
     if look.may_wait && !culprits.is_empty() && !is_certain {
-        return Some(Ruling::Wait(WAITS_FOR_RECOVERY));
+        return Some(look.wait_for_recovery(look.end_of_grace()));
     }
     let how = describe_failure(look, health);
     let effect = if is_certain {
         let harm = Harm::Crashes(format!("began to crash after this change: {how}"));
         ServiceEffect { harm: Some(harm), culprits, ..ServiceEffect::default() }
     } else {
-        ServiceEffect { warnings: vec![format!("crashed during this change: {how}")], ..ServiceEffect::default() }
+        let open = if culprits.is_empty() { "" } else { ", and had not recovered when the watch ended" };
+        ServiceEffect { warnings: vec![format!("crashed during this change{open}: {how}")], ..ServiceEffect::default() }
     };
     Some(effect.into())
 }
 
 /// The plan lists the services that were failing. Others may have begun to fail between the plan and its start.
 fn was_failing(world: &World, service: &Service, change: &WatchedChange) -> bool {
-    let since = world.health(&service.id).filter(|health| health.state.is_trouble()).and_then(|health| health.since);
-    change.failing.contains(&service.name) || since.is_some_and(|since| Some(since) < change.began)
+    let began = change.began.unwrap_or_default();
+    let runs = world.timeline(service).runs;
+    let had_crashed = runs.iter().any(|run| run.has_failed() && run.task.since < Some(began));
+    let had_settled = |run: &Run<'_>| {
+        run.task.created <= Some(began.before(SETTLED)) && (run.is_running() || run.task.since >= Some(began))
+    };
+    change.failing.contains(&service.name) || (had_crashed && !runs.iter().any(had_settled))
 }
 
 pub(super) fn has_begun_to_crash(world: &World, service: &Service, change: &WatchedChange) -> bool {
@@ -82,8 +88,9 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     // No change of another service gives a task a node, or ends a pause.
     let crashes = health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Ok);
     if !look.prompted_change || !crashes {
-        if crashes && look.may_wait && look.is_close() && !is_down_since(look, health, look.watch_began) {
-            return Some(Ruling::Wait(WAITS_FOR_RECOVERY));
+        let may_be_recovering = crashes && look.is_close() && !is_down_since(look, health, look.watch_began);
+        if may_be_recovering && look.may_wait && look.now < look.end_of_repair() {
+            return Some(look.wait_for_recovery(look.end_of_repair()));
         }
         let warning = if health.is_up_again() { TOO_EARLY.to_owned() } else { still_failing(&how) };
         return Some(ServiceEffect { warnings: vec![warning], ..ServiceEffect::default() }.into());
@@ -93,7 +100,7 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     } else if is_down_since(look, health, look.end_of_repair()) {
         repair(RepairEnd::Failed, format!("still failing, so that was not the cause: {how}"))
     } else if look.may_wait {
-        Some(Ruling::Wait(WAITS_FOR_RECOVERY))
+        Some(look.wait_for_recovery(look.end_of_repair()))
     } else {
         repair(RepairEnd::Unknown, TOO_EARLY.to_owned())
     }

@@ -193,7 +193,7 @@ impl Step {
             (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
             (Some(ObjectStep::Watch { .. }), StepState::Updating) => "checking",
             (Some(ObjectStep::Verify), StepState::Updating) => "verifying",
-            (_, StepState::Done) if self.watches_client() => "still works",
+            (_, StepState::Done) if self.watches_client() => "no new failures seen",
             (_, StepState::Done)
                 if self.expects.workload == Workload::Job && self.stage() == Stage::Services && self.disturbs() =>
             {

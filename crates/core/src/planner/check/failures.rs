@@ -81,7 +81,9 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             _ => ("fails now", &failing),
         };
         let names: Vec<String> = others.iter().map(|other| name_in(case.group, other)).collect();
-        let message = format!("{} {verb} in {}", case.image.short(false), join_names(&names, NAMES));
+        // The other service may have had the build under another tag.
+        let lead = if failing.is_empty() && failed.is_empty() { "the build of " } else { "" };
+        let message = format!("{lead}{} {verb} in {}", case.image.short(false), join_names(&names, NAMES));
         let hint = "find the reason in the logs of that service first, or pin another image";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FailsElsewhere, message, hint))
     })

@@ -3,7 +3,7 @@
 use super::Checked;
 use super::rollback_without_registry::is_on_all_nodes;
 use crate::finding::{Code, Severity};
-use crate::image::registry::{FactQuery, LookupError};
+use crate::image::registry::{Fact, FactQuery, FactSource, LookupError};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 
@@ -16,8 +16,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             continue;
         };
         // Nobody goes back to what fails. Only a registry that has just answered is asked, so that no other one delays the plan.
-        let is_asked = old.host == new.host
-            && [&new.text, new.without_digest()].iter().any(|text| facts.image(text).known().is_some());
+        let has_answered = |text: &&str| matches!(facts.image(text), Fact::Known { via: FactSource::Registry, .. });
+        let is_asked = old.host == new.host && [&new.text, new.without_digest()].iter().any(has_answered);
         let matters =
             is_asked && !same(&old.text, &new.text) && !world.state(&service.id).is_trouble() && !step.is_job();
         let Some(digest) = old.digest.as_ref().filter(|_| matters) else { continue };

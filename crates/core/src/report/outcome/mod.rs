@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::change::{ChangeState, Harm, Progress, ServiceEffect, StepMark, StepProgress};
 use crate::finding::Code;
-use crate::plan::{ImageStep, NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
+use crate::plan::{Direction, ImageStep, NodeAction, ObjectStep, Plan, PlanKind, Step, StepState};
 use crate::swarm::Naming;
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -176,9 +176,11 @@ impl EndedChange<'_> {
         if step.image().is_none_or(ImageStep::keeps_image) {
             false
         } else if self.plan.is_rollback() {
-            own.has_target_crashed && !step.undoes_rollback() && !self.plan.finds(Code::FailedHere, &step.name)
+            own.crashed_in.contains(&Direction::Forward)
+                && !step.undoes_rollback()
+                && !self.plan.finds(Code::FailedHere, &step.name)
         } else {
-            own.has_origin_crashed && own.marks.contains(&StepMark::RollbackFailed)
+            own.crashed_in.contains(&Direction::Back) && own.marks.contains(&StepMark::RollbackFailed)
         }
     }
 

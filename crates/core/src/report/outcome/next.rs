@@ -1,7 +1,6 @@
 //! What an operator can do once a change has stopped.
 
 use super::{EndedChange, Verdict};
-use crate::change::ServiceEffect;
 use crate::diagnosis::cause::{AFTER_CONVERSION, CONVERTED_DATA};
 use crate::plan::{NodeAction, PlanKind, Target};
 use crate::text::Hint;
@@ -70,9 +69,8 @@ impl EndedChange<'_> {
 
     fn see_cause(&self, at: usize) -> Hint {
         let step = &self.plan.steps[at];
-        let is_victim = |(name, effect): &(&str, &ServiceEffect)| *name != step.name && effect.culprits.contains(&at);
-        if let Some((victim, _)) = self.progress.broken_service().filter(is_victim) {
-            return Command::Logs(victim.to_owned()) + " shows how that service failed";
+        if let Some(victim) = self.progress.steps[at].harmed.iter().find(|name| **name != step.name) {
+            return Command::Logs(victim.clone()) + " shows how that service failed";
         }
         let is_created = step.creates_service() && self.progress.carries(at);
         if matches!(step.target(), Target::Nothing) && !is_created && !step.only_watches() {

@@ -18,7 +18,7 @@ impl Period {
         Self { from, ..Self::ALWAYS }
     }
 
-    pub(super) fn before(time: Time) -> Self {
+    pub(crate) fn before(time: Time) -> Self {
         Self { to: Time(time.0 - 1), ..Self::ALWAYS }
     }
 

@@ -199,6 +199,18 @@ impl Activity {
         self.examples.retain(|event, _| self.counts.contains_key(event));
     }
 
+    /// Returns what it has of a period.
+    pub(crate) fn part(&self, period: Period) -> Self {
+        let mut part = self.clone();
+        if period.from > Period::ALWAYS.from {
+            part.forget(Period::before(period.from));
+        }
+        if period.to < Period::ALWAYS.to {
+            part.forget(Period::since(period.to));
+        }
+        part
+    }
+
     /// Makes a period unknown again.
     pub(crate) fn forget(&mut self, period: Period) {
         if period.from > period.to {

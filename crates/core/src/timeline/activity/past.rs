@@ -52,9 +52,7 @@ impl Activity {
 
     /// Lists the errors that counted against it at a time, and had not stopped.
     pub(crate) fn lasting_errors(&self, at: Time) -> Vec<LoggedError> {
-        let mut until = self.clone();
-        until.forget(Period::since(at));
-        let mut errors = until.errors(at);
+        let mut errors = self.part(Period::before(at)).errors(at);
         errors.retain(|error| error.goes_on() && error.weight <= Weight::Undecided);
         errors
     }

@@ -77,6 +77,7 @@ fn waits(screen: &PlanState) -> String {
         Some(FactQuery::Tasks(_)) => "past tasks",
         Some(FactQuery::Record(_)) => "an earlier change",
         Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the details of the images",
+        Some(FactQuery::Digest(_)) => "whether the registry still has the old image",
         Some(FactQuery::Signature(_)) => "signatures",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
         Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
