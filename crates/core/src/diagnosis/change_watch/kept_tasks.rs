@@ -27,13 +27,11 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     if let Some(ruling) = ruling.or_else(|| refusals(look, &sum)) {
         return ruling;
     }
-    match &look.former {
-        Some(former) => earlier_trouble(look, former, &sum),
-        None => {
-            let is_over = new_errors().next().is_some() && !errors.iter().any(|error| look.is_current(error));
-            ServiceEffect { has_gone_quiet: is_over, ..ServiceEffect::default() }.into()
-        }
+    if let Some(former) = &look.former {
+        return earlier_trouble(look, former, &sum);
     }
+    let is_over = new_errors().next().is_some() && !errors.iter().any(|error| look.is_current(error));
+    ServiceEffect { has_gone_quiet: is_over, ..ServiceEffect::default() }.into()
 }
 
 /// Judges an error that began during the change, and has just occurred. `None` if it is too rare to be worth a word.
