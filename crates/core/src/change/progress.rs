@@ -174,7 +174,7 @@ impl Progress {
     }
 
     /// Returns when the last of the servers came up.
-    pub fn all_up_since(&self, plan: &Plan) -> Option<Time> {
+    pub(crate) fn all_up_since(&self, plan: &Plan) -> Option<Time> {
         plan.active().filter(|(_, step)| step.settles()).filter_map(|(at, _)| self.steps[at].up_since).max()
     }
 

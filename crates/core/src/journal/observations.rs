@@ -27,7 +27,7 @@ impl TicketContent {
         self.add_step(REFUSED, step);
     }
 
-    pub fn has_mark(&self, step: usize, mark: StepMark) -> bool {
+    pub(crate) fn has_mark(&self, step: usize, mark: StepMark) -> bool {
         self.steps(label(mark)).contains(&step)
     }
 

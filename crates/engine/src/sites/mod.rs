@@ -91,7 +91,7 @@ impl SiteCheck {
     }
 
     /// Gives up sooner on a site that cannot be reached, because it worked before and nothing behind it is still starting.
-    pub fn expect_answers(&mut self) {
+    pub(crate) fn expect_answers(&mut self) {
         self.verification.expects_answers = true;
     }
 

@@ -83,26 +83,26 @@ impl<'a> Look<'a> {
         self.world.running_log(&self.service.id)
     }
 
-    pub fn all_up(&self) -> Time {
+    pub(super) fn all_up(&self) -> Time {
         self.change.all_up.unwrap_or(self.watch_began)
     }
 
     /// Returns when a server that the change restarted has had its time to start. Until then, its clients may fail.
-    pub fn end_of_grace(&self) -> Time {
+    pub(super) fn end_of_grace(&self) -> Time {
         self.all_up().after(self.change.grace)
     }
 
     /// Returns by when a repair has to show an effect in the services that it has not restarted.
-    pub fn end_of_repair(&self) -> Time {
+    pub(super) fn end_of_repair(&self) -> Time {
         self.all_up().after(self.change.grace.min(USUAL_START))
     }
 
-    pub fn wait_for_recovery(&self, until: Time) -> Ruling {
+    pub(super) fn wait_for_recovery(&self, until: Time) -> Ruling {
         Ruling::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
     }
 
     /// True if the change has only just stopped a service that this one may need.
-    pub fn may_yet_miss_server(&self) -> bool {
+    pub(super) fn may_yet_miss_server(&self) -> bool {
         let may_be_client = !self.uses.is_empty() || has_proxy_image(self.service);
         self.may_wait
             && may_be_client
@@ -120,7 +120,7 @@ impl<'a> Look<'a> {
         self.touched.is_some() || !self.uses.is_empty() || is_named
     }
 
-    pub fn find_former_error(&self) -> Option<LoggedError> {
+    pub(super) fn find_former_error(&self) -> Option<LoggedError> {
         let log = self.log()?;
         let errors = if self.has_new_tasks {
             let baseline = log.baseline.as_deref()?;
@@ -136,7 +136,7 @@ impl<'a> Look<'a> {
         errors.into_iter().min_by_key(|error| (error.weight, std::cmp::Reverse(error.count)))
     }
 
-    pub fn named_steps(&self, words: &LastWords) -> Vec<usize> {
+    pub(super) fn named_steps(&self, words: &LastWords) -> Vec<usize> {
         let named = callees(self.world, self.service, words).into_iter();
         named
             .filter_map(|server| self.change.touched.get(&server.name).filter(|touched| touched.disturbs)?.step)
@@ -153,7 +153,7 @@ impl<'a> Look<'a> {
     }
 
     /// Lists the steps that are blamed if the service keeps crashing.
-    pub fn culprits_of_crash(&self) -> Vec<usize> {
+    pub(super) fn culprits_of_crash(&self) -> Vec<usize> {
         match self.touched.filter(|touched| touched.disturbs) {
             Some(touched) => Vec::from_iter(touched.step),
             None => self.linked_steps(crash_error(self.world, self.service)),
@@ -161,7 +161,7 @@ impl<'a> Look<'a> {
     }
 
     /// Lists the steps that are blamed if the service keeps logging a new error.
-    pub fn culprits_of_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> Vec<usize> {
+    pub(super) fn culprits_of_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> Vec<usize> {
         // The watch over a backend that logs errors itself decides who is to blame for those.
         if attribution.root().is_some_and(|(root, _)| self.world.recurring_error(&root.id).is_some()) {
             return Vec::new();
@@ -183,7 +183,7 @@ impl<'a> Look<'a> {
     }
 
     /// True if the error that marks the service has occurred again since the watch first saw it. A program may log errors while it warms up.
-    pub fn is_confirmed(&self, sighted: &mut Option<LoggedError>) -> bool {
+    pub(super) fn is_confirmed(&self, sighted: &mut Option<LoggedError>) -> bool {
         let Some(error) = self.world.recurring_error(&self.service.id) else { return false };
         sighted.take_if(|sighted| !sighted.is_like(error));
         let sighted = sighted.get_or_insert_with(|| error.clone());
@@ -211,7 +211,7 @@ impl<'a> Look<'a> {
     }
 
     /// Says whether the former error has stopped, for a service that has not logged it lately.
-    pub fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
+    pub(super) fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
         let after = sum.stretch_after(former);
         let (end, text) = if let Some(why) = describe_unread(self.world, self.service).filter(|_| !sum.is_empty()) {
             (RepairEnd::Unknown, format!("it is not known whether its errors have stopped; its log was {why}"))
