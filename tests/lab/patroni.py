@@ -77,7 +77,7 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
     services = {name: {**service(name, node), "command": f"etcd --name {name} --data-dir /tmp/etcd --initial-cluster {peers} --heartbeat-interval 500 "
                        f"--election-timeout 5000 --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{name}:2380 "
                        f"--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{name}:2379"} for node, name in enumerate(etcds, 1)}
-    for node in MEMBERS:
+    for node in MEMBERS[:1 if options.single else 3]:
         member = services[f"pg-{node}"] = service(f"pg-{node}", max(node, 2) if options.away else node)
         member["environment"] = [f"NAME=pg-{node}", f"SCOPE={stack}", "ETCD=" + ",".join(f"{name}:2379" for name in etcds), *options.env]
         member["volumes"] = [f"data-{node}:/var/lib/postgresql/data"]
@@ -99,7 +99,10 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
         docker("secret", "create", "--label", f"com.docker.stack.namespace={stack}", f"{stack}_rest", "-", given="rest-password")
         file["secrets"] = {"rest": {"external": True, "name": f"{stack}_rest"}}
     docker("stack", "deploy", "-c", "-", stack, given=json.dumps(file))
-    whole(stack)
+    if options.single:
+        wait_for(f"the primary of {stack}", lambda: state(stack)["primary"])
+    else:
+        whole(stack)
     wait_for("running tasks", lambda: set(docker("stack", "services", "--format", "{{.Replicas}}", stack).split()) == {"1/1"})
     return {**images, "file": json.dumps(file)}
 
@@ -143,6 +146,7 @@ def parser() -> argparse.ArgumentParser:
     line.add_argument("member", type=int, nargs="?", default=1, help="for lead: the new primary")
     line.add_argument("--port", type=int, help="publish the REST API on each node")
     line.add_argument("--away", action="store_true", help="no member on node-1, so that only a job reaches them from there")
+    line.add_argument("--single", action="store_true", help="only pg-1")
     line.add_argument("--no-health", action="store_true", help="no health check")
     line.add_argument("--password", action="store_true", help="protect the REST API with a password from a secret")
     line.add_argument("--pgedge", action="store_true", help="the db node n1 of the database STACK-db, with the health check of pgEdge")

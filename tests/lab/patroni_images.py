@@ -18,7 +18,7 @@ PATRONI_4 = "patroni==4.1.5"
 POSTGRES = 999
 # Without it a server starts, answers queries and passes its health check, and can never stream.
 RECEIVER = "usr/lib/postgresql/*/lib/libpqwalreceiver.so"
-BUILDS = ["v1", "v2", "no-stream", "no-start", "dies-promoted"]
+BUILDS = ["v1", "v2", "no-stream", "no-start", "slow-start", "dies-promoted"]
 
 
 def make_system(work: pathlib.Path, into: pathlib.Path) -> None:
@@ -53,6 +53,8 @@ def top_layer(build: str) -> bytes:
     if build == "no-start":
         # Patroni runs, and its server does not.
         files[str(pathlib.PurePath(json.loads((system / "receiver.json").read_text())).parents[1] / "bin/postgres")] = b"#!/bin/sh\nexit 1\n"
+    if build == "slow-start":
+        files["slow/postgres"] = (HERE / "postgres/slow.sh").read_bytes()
     return layer_of(files)
 
 

@@ -472,7 +472,14 @@ impl Cluster {
     }
 
     async fn versions(&self) -> Fact<Arc<VersionManifest>> {
-        self.learned(self.versions.get().await.map(Arc::new).map_err(LookupError::Other), FactSource::Curated)
+        let mut manifest = self.versions.get().await;
+        if self.versions.has_default_host()
+            && let Ok(manifest) = &mut manifest
+            && let Ok(Some(mirror)) = Box::pin(self.docker.pgedge_mirror()).await
+        {
+            manifest.move_to(&mirror);
+        }
+        self.learned(manifest.map(Arc::new).map_err(LookupError::Other), FactSource::Curated)
     }
 
     /// Resolves a reference by its registry, else by the engine, within seconds.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::http::HttpRequest;
-use crate::world::control_plane::{Task, of_node, version_of};
+use crate::world::control_plane::{Task, inherit_versions, of_node, version_of};
 use crate::world::time::rfc3339;
 use crate::world::{World, list};
 
@@ -63,7 +63,11 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
     let (kind, spec) = match (asked.method.as_str(), path) {
         ("GET", []) => return Ok(database(world, id, asked.value("include") == "available_upgrades")),
         ("GET", ["tasks"]) => {
-            return Ok(json!({ "tasks": stored.tasks.iter().rev().map(|entry| task(id, entry)).collect::<Vec<_>>() }));
+            let mut all: Vec<&Task> = stored.tasks.iter().chain(&stored.backups).collect();
+            all.sort_by(|one, other| other.id.cmp(&one.id));
+            let first = all.iter().position(|entry| entry.id == asked.value("after_task_id")).map_or(0, |at| at + 1);
+            let page = all[first..].iter().take(asked.value("limit").parse().unwrap_or(usize::MAX));
+            return Ok(json!({ "tasks": page.map(|entry| task(id, entry)).collect::<Vec<_>>() }));
         }
         ("GET", ["tasks", one]) => return Ok(task(id, find(one)?)),
         ("GET", ["tasks", one, "log"]) => return Ok(log(id, find(one)?, asked)),
@@ -78,6 +82,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
             let upgrade = upgrades(world, &spec).into_iter().find(|upgrade| upgrade["image"] == body["image"]);
             let Some(upgrade) = upgrade else { return invalid("image is not an available upgrade") };
             spec["postgres_version"] = upgrade["postgres_version"].clone();
+            inherit_versions(&mut spec);
             ("upgrade", spec)
         }
         _ => return not_found(),

@@ -2,9 +2,12 @@
 
 use pinnace_core::change::{NewsKind, READ_THE_LOGS, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
+use pinnace_core::finding::Code;
 use pinnace_core::plan::{Step, StepState};
 use pinnace_core::report::outcome::{Verdict, effect_lines};
+use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::time::span;
 
@@ -44,9 +47,25 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     if out.has_failed() {
         out.remark(&format!("change {change} ran without its output: {}", result.label()));
     }
-    if is_done {
-        return;
+    let mut hints = if is_done { Vec::new() } else { hints_after_failure(session, result, json) };
+    hints.extend(undone_by_control_plane(result).filter(|_| is_done));
+    hints.extend(result.outcome.left_to_do.iter().cloned());
+    for (at, hint) in hints.iter().enumerate() {
+        if !hints[..at].contains(hint) {
+            out.hint(hint);
+        }
     }
+}
+
+/// Repeats what the plan of a database's rollback said about the spec, which would bring the bad image back.
+fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
+    let plan = &result.plan;
+    let finding = plan.findings.iter().find(|finding| finding.is(Code::WillBeOverwritten))?;
+    (plan.is_rollback() && plan.group.kind == GroupKind::Database)
+        .then(|| Hint::from(format!("{}; ", finding.message)) + finding.hint.clone())
+}
+
+fn hints_after_failure(session: &Session, result: &ChangeResult<'_>, json: bool) -> Vec<Hint> {
     // The program's own error says more than the advice for its kind of failure.
     let is_needless = |step: &Step, hint: &str| {
         let says_more = |found: &Diagnosis| found.quotes_error || (hint == READ_THE_LOGS && !found.excerpt.is_empty());
@@ -54,14 +73,8 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     };
     let mut steps = result.plan.steps.iter().zip(&result.progress.steps);
     let advice = steps.find_map(|(step, progress)| progress.failure.as_ref().filter(|it| !is_needless(step, &it.hint)));
-    if let Some(failure) = advice
-        && !json
-    {
-        out.hint(&out.invocation.place_flags(&failure.hint));
-    }
-    for next in &result.outcome.next {
-        out.hint(next);
-    }
+    let advice = advice.filter(|_| !json).map(|failure| session.out.invocation.place_flags(&failure.hint).into());
+    advice.into_iter().chain(result.outcome.next.iter().cloned()).collect()
 }
 
 /// Lists the services that failed, with their errors. A terminal, which has kept no line of the progress, gets the others too.

@@ -44,6 +44,9 @@ struct ShownService {
     /// The level of its pin in the control plane's spec, if it has one there.
     #[serde(skip_serializing_if = "Option::is_none")]
     in_spec: Option<String>,
+    /// The `postgres_version` of its db node, if that is older than the database's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    held_back_at: Option<String>,
     runs: String,
     shadowed: Vec<ShownPin>,
 }
@@ -63,7 +66,9 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
     for key in groups {
         let text = session.pins_in_force(&mut world, &key).await?;
         let in_spec = |service: &Service| world.managed(&key).and_then(|managed| managed.layout.pin(service));
-        if group.is_none() && text.is_empty() && !world.members(&key).any(|service| in_spec(service).is_some()) {
+        let held_back_at = |service: &Service| world.managed(&key)?.layout.holding_version(&member_of(service));
+        let is_fixed = |service: &Service| in_spec(service).or(held_back_at(service)).is_some();
+        if group.is_none() && text.is_empty() && !world.members(&key).any(is_fixed) {
             continue;
         }
         let (doc, spec) = (pins::read(&text), pinning::spec_pins(&world, &key));
@@ -90,6 +95,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Ex
                 image,
                 from,
                 in_spec: in_spec(service).and(spec.effective(&key, service)).map(|(level, _)| level.name().to_owned()),
+                held_back_at: held_back_at(service).map(str::to_owned),
                 runs: service.image().to_owned(),
                 shadowed: covering.collect(),
             }
@@ -166,6 +172,11 @@ fn text(session: &Session, all: &[PinsReport]) {
                 && ![&*service.runs, without_digest(&service.runs)].contains(&&*service.image)
             {
                 table.below(Tone::Warning.of(format!("↳ runs {}", image(&service.runs))));
+            }
+            if let Some(version) = &service.held_back_at {
+                let db_node = &service.member;
+                table
+                    .below(Tone::Warning.of(format!("↳ held back: {db_node} has its own postgres_version, {version}")));
             }
             for pin in &service.shadowed {
                 table.below(Tone::Quiet.of(if !pin.is_in_spec {

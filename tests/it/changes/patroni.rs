@@ -191,6 +191,32 @@ fn a_db_node_of_pgedge_is_rolled_back_with_its_former_primary_first() {
     assert_eq!([&stack.tool("count", &[])["lost"], &stack.tool("state", &[])["primary"]], [0, 2], "{said:#?}");
 }
 
+#[test]
+#[ignore = "belongs to `tests/run patroni`"]
+fn a_single_member_is_back_soon_if_it_cannot_start_and_is_waited_for_if_it_is_slow() {
+    let lab = Lab::get();
+    // With Patroni's default of 10 s between two attempts.
+    let mut stack = Stack { name: name("pg"), images: Value::Null, keeper: None };
+    stack.images = stack.tool("up", &["--pgedge", "--single"]);
+    stack.keeper = Some(Group::keeping_network(&lab, &format!("{}_net", stack.name)));
+    let (database, program) = (format!("{}-db", stack.name), lab.program(1));
+    let apply =
+        |build: &str| program.start(&["apply", &database, "--pin", stack.images[build].as_str().unwrap(), "--ack"]);
+
+    let began = std::time::Instant::now();
+    let rollback = apply("no-start");
+    let is_up = || stack.tool("state", &[])["primary"] == 1;
+    wait_for("the outage", 120, || (!is_up()).then_some(()));
+    wait_for("the old server", 300, || is_up().then_some(()));
+    let (outage, said) = (began.elapsed(), rollback.end().exit(1));
+    println!("the member worked again after {outage:?}\n{}", said.out);
+    assert!(said.has("attempts to start it have failed") && outage.as_secs() <= 75, "{outage:?}: {said:#?}");
+
+    let began = std::time::Instant::now();
+    let said = apply("slow-start").end().exit(0);
+    assert!(began.elapsed().as_secs() >= 90 && is_up(), "{said:#?}");
+}
+
 /// The program is killed after the update of each member, and after it has sent the job that switches over.
 #[test]
 #[ignore = "belongs to `tests/run patroni`"]

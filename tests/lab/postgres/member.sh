@@ -21,6 +21,7 @@ postgresql:
   connect_address: $NAME:5432
   data_dir: /var/lib/postgresql/data/pgdata
   bin_dir: $(echo /usr/lib/postgresql/*/bin)
+  $([ ! -e /slow/postgres ] || echo "bin_name: {postgres: /slow/postgres}")
   pgpass: /tmp/pgpass
   parameters: {unix_socket_directories: /tmp}
   basebackup: {checkpoint: fast}

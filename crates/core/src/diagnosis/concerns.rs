@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::log_facts::{describe_stopped, stopped_work};
-use super::remedy::{double_memory, free_space, step};
+use super::remedy::{advice, double_memory, free_space, step};
 use super::{Attribution, NextStep};
 use crate::history::evidence;
 use crate::image::registry::FactQuery;
 use crate::pins;
 use crate::reference::short;
-use crate::swarm::{DATABASE, Database, GroupKey, HealthState, Service, ServiceMode};
+use crate::swarm::{DATABASE, Database, GroupKey, HealthState, Service, ServiceMode, is_postgres, member_of};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names};
@@ -27,6 +27,7 @@ const DATA_KEEPERS: usize = 32;
 pub enum ConcernKind {
     DataLeft,
     OffSpec,
+    HeldBack,
     DiskFull,
     MemoryLimit,
     CpuLimit,
@@ -41,6 +42,7 @@ impl ConcernKind {
         match self {
             Self::DataLeft => "moved",
             Self::OffSpec => "off-spec",
+            Self::HeldBack => "held-back",
             Self::DiskFull => "disk-full",
             Self::MemoryLimit | Self::CpuLimit => "at-limit",
             Self::LogsErrors => "errors",
@@ -82,7 +84,7 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
         all.extend(limits(world, service));
     }
     all.extend(errors(world, service).or_else(|| lost_work(world, service)));
-    all.extend(off_spec(world, service));
+    all.extend(off_spec(world, service).or_else(|| held_back(world, service)));
     all
 }
 
@@ -143,8 +145,22 @@ fn off_spec(world: &World, service: &Service) -> Option<Concern> {
     let has_failed = evidence(world, service, pin).has_failed() || (had_it(service) && service.rollback().is_some());
     let which = if has_failed { ", which was rolled back" } else { "" };
     let text = format!("differs from the control plane's spec: its next task deploys {}{which}", short(pin));
-    let next = step("correct the spec", Command::Apply(group.to_string(), vec![Flag::ViaControlPlane]));
+    let next = if managed.is_down_from(&member_of(service)) {
+        advice(format!("leave the spec as it is while replication from {} is down", member_of(service)))
+    } else {
+        step("correct the spec", Command::Apply(group.to_string(), vec![Flag::ViaControlPlane]))
+    };
     Some(Concern::new(ConcernKind::OffSpec, &text, next))
+}
+
+/// Says that a db node has missed an upgrade of its database, because the spec gives it a version of its own.
+fn held_back(world: &World, service: &Service) -> Option<Concern> {
+    let db_node = is_postgres(service).then(|| member_of(service))?;
+    let layout = &world.managed(&GroupKey::of(service)).filter(|managed| managed.activity().is_none())?.layout;
+    let (own, shared) = (layout.holding_version(&db_node)?, &layout.postgres_version);
+    let text = format!("stays on {own} while its database has {shared}: {db_node} has its own `postgres_version`");
+    let next = advice(format!("set `postgres_version` of {db_node} to {shared} in the database spec"));
+    Some(Concern::new(ConcernKind::HeldBack, &text, next))
 }
 
 fn full_disk(world: &World, service: &Service) -> Vec<Concern> {

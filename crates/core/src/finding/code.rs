@@ -530,6 +530,16 @@ codes! {
         "the control plane is modifying the database (task: update)";
         "Wait for its task to finish: `pinnace status` shows it.";
         "pgEdge's control plane, its API";
+    PinStays = "pin-stays", "info":
+        "The database spec names the image of the version manifest, because the control plane would otherwise deploy the build that it first chose for that version.";
+        "the spec has to name 17.10-spock5.0.10-standard-1: without a pin, the control plane would deploy 17.10-spock5.0.8-standard-1";
+        "Clear the pin when you move to the next version of PostgreSQL.";
+        "pgEdge's control plane, its source";
+    UpdateWay = "update-way", "info":
+        "In the console, a plan for the pins of a pgEdge database says whether the control plane or pinnace updates the services.";
+        "the control plane makes this change, and keeps it in the database spec";
+        "The note names the key for the other way, if that would work too.";
+        "pgEdge's control plane, its API";
     ControlPlaneRefuses = "control-plane-refuses", "error":
         "The change cannot go through pgEdge's control plane: it does not answer, cannot reach a host, is too old, lacks the version, or the request would lose a secret or write a failing image into the spec.";
         "an update replaces the whole spec, and the control plane does not return the secrets of service mcp";

@@ -28,7 +28,9 @@ pub use events::{external_deploy_detection, recording};
 pub(crate) use evidence::revisions::{has_own_trouble, is_failing, revision_of};
 pub use evidence::revisions::{offered, revisions};
 pub use evidence::{FailedBuilds, Reversal, RolledBack, evidence, failed_here};
-pub(crate) use evidence::{Outages, claimed_by, is_known_beside_journal, last_healthy, ran_here};
+pub(crate) use evidence::{
+    Outages, claimed_by, fails_since_new_image, is_known_beside_journal, last_healthy, ran_here,
+};
 pub use images::image_cache::describe;
 pub(crate) use images::image_cache::{ImagePlaces, describe_nodes, landings, nodes_by_text, nodes_that_ran};
 pub use images::rebuilt;

@@ -183,6 +183,10 @@ impl PlanOptions {
     /// Returns the options with which the console opens a plan.
     pub fn offered_for(goal: &Goal) -> Self {
         let last_deploy = matches!(goal, Goal::Back { to: None, .. });
-        Self { rollback: RollbackOptions { last_deploy, ..RollbackOptions::default() }, ..Self::default() }
+        Self {
+            rollback: RollbackOptions { last_deploy, ..RollbackOptions::default() },
+            is_interactive: true,
+            ..Self::default()
+        }
     }
 }

@@ -277,6 +277,11 @@ impl Plan {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
+    /// True if pgEdge's control plane carries out its steps.
+    pub fn is_delegated(&self) -> bool {
+        self.steps.iter().any(|step| step.via().is_some())
+    }
+
     /// Returns whether the plan itself takes something back: if it fails, only a service that was serving is put back.
     pub fn is_rollback(&self) -> bool {
         let goes_back = || self.active().all(|(_, step)| step.action == StepAction::Rollback);

@@ -45,9 +45,10 @@ pub struct PlanOptions {
     /// Set for the dry run of a deploy that would first wait for the unfinished one, or take it over.
     #[serde(skip)]
     pub follows_unfinished: bool,
+    /// Set in the console, where pins go through pgEdge's control plane whenever that can work.
+    #[serde(skip)]
+    pub is_interactive: bool,
 }
-
-impl PlanOptions {}
 
 /// The operator's choice of precautions; `None` leaves one to the service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

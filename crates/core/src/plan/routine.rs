@@ -1,10 +1,11 @@
 //! Leaves out of a plan what a pipeline would print in every run.
 
-use super::{Plan, PlanKind};
-use crate::finding::{Finding, Severity};
+use super::{Impact, Plan, PlanKind, Rank};
+use crate::finding::{Code, Finding, Severity};
 
 impl Plan {
-    /// Returns it without the notes that one of these earlier plans had word for word. A plan that needs a decision keeps all.
+    /// Returns it without the notes that one of these earlier plans had word for word. A plan that needs a decision keeps all,
+    /// and an outage is always mentioned.
     #[must_use]
     pub fn without_notes_of(&self, earlier: &[Self]) -> Self {
         let mut plan = self.clone();
@@ -15,10 +16,15 @@ impl Plan {
 
         let is_same = |one: &Finding, other: &Finding| (&one.subject, &one.message) == (&other.subject, &other.message);
         for before in earlier.iter().filter(|before| before.kind == PlanKind::Pin) {
-            plan.findings.retain(|finding| !before.findings.iter().any(|told| is_same(finding, told)));
+            plan.findings.retain(|finding| {
+                finding.is(Code::WritesStop) || !before.findings.iter().any(|told| is_same(finding, told))
+            });
             for step in plan.steps.iter_mut().filter(|step| step.action.is_active()) {
+                let is_down = step.impact() == Some(Impact::Down);
                 for (_, told) in before.active().filter(|(_, told)| told.name == step.name) {
-                    step.notes.retain(|note| !told.notes.iter().any(|told| told.text == note.text));
+                    step.notes.retain(|note| {
+                        (is_down && note.rank == Rank::Risk) || !told.notes.iter().any(|told| told.text == note.text)
+                    });
                 }
             }
         }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::stored::Unit;
 use super::{
-    DEPLOY_VERSION, FIRST_VERSION, Goal, Plan, PlanOptions, RollbackChoice, TAGGED_VERSION, VERSION, identity,
+    DEPLOY_VERSION, FIRST_VERSION, Goal, Plan, PlanOptions, RollbackChoice, TAGGED_VERSION, VERSION, Via, identity,
 };
 use crate::text::hash::sorted_hash;
 
@@ -50,7 +50,11 @@ impl SavedPlanError {
 
 impl SavedPlan {
     /// Creates a saved plan with its checksum.
-    pub fn new(goal: Goal, options: PlanOptions, plan: Plan) -> Self {
+    pub fn new(goal: Goal, mut options: PlanOptions, plan: Plan) -> Self {
+        // A command has to take the way that the console chose.
+        if std::mem::take(&mut options.is_interactive) && plan.is_delegated() && matches!(goal, Goal::Pins { .. }) {
+            options.via = Some(Via::ControlPlane);
+        }
         // An older program would call a file with these damaged.
         let is_newer = !options.rollback.is_default()
             || !options.care.is_default()

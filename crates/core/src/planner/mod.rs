@@ -15,6 +15,7 @@ mod interruptions;
 mod object_steps;
 mod order;
 mod task_match;
+mod ways;
 
 use std::collections::BTreeSet;
 
@@ -56,6 +57,10 @@ pub struct PlanDraft {
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
+    ways::plan(goal, options, world, facts, now).unwrap_or_else(|| plan_as_asked(goal, options, world, facts, now))
+}
+
+fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
     let edit = goal.as_edit(world);
     let input = &Inputs {
         is_refresh: edit.is_some(),

@@ -79,6 +79,11 @@ pub struct PgEdgeTag {
 }
 
 impl PgEdgeTag {
+    /// Returns the variant without its build: `standard`.
+    pub(crate) fn variant(&self) -> &str {
+        self.rest.trim_end_matches(|letter: char| letter.is_ascii_digit()).trim_end_matches('-')
+    }
+
     /// Parses a tag; `None` if it has another format.
     pub fn parse(tag: &str) -> Option<Self> {
         let (postgres, rest) = tag.split_once("-spock")?;

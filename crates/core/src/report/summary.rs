@@ -71,8 +71,8 @@ impl From<HealthState> for Status {
 
 impl Status {
     /// The words that are not those of a [`HealthState`].
-    pub const OTHER_WORDS: [&str; 8] =
-        ["errors", "refusing", "silent", "at-limit", "disk-full", "moved", "off-spec", "up-again"];
+    pub const OTHER_WORDS: [&str; 9] =
+        ["errors", "refusing", "silent", "at-limit", "disk-full", "moved", "off-spec", "held-back", "up-again"];
 
     pub fn of(world: &World, service: &Service) -> Self {
         let Some(health) = world.health(&service.id) else { return HealthState::Unknown.into() };

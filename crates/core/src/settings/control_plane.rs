@@ -26,7 +26,7 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ControlPlaneSettings, Config
             "cert" => settings.cert = Some(absolute_path(&part)?),
             "key" => settings.key = Some(absolute_path(&part)?),
             "specs" => settings.specs = Some(absolute_path(&part)?),
-            "via" => settings.is_default = part.one_of(&["direct", "control-plane"])? != "direct",
+            "via" => settings.is_default = Some(part.one_of(&["direct", "control-plane"])? != "direct"),
             _ => return Err(part.unknown("key", KEYS)),
         }
     }

@@ -22,6 +22,17 @@ pub struct Postmortem {
     /// `None` if its container cannot be read: only the engine of its node has it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
+    /// The default unless the task runs Patroni.
+    pub starts: ServerStarts,
+}
+
+/// What a task's log shows of Patroni's attempts to start PostgreSQL.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ServerStarts {
+    /// The attempts that have failed since PostgreSQL last ran.
+    pub failed: usize,
+    /// Set if PostgreSQL has run in this task.
+    pub has_served: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]

@@ -26,6 +26,8 @@ pub struct Membership {
     pub trouble: Option<String>,
     /// Set if that is a subscription, which another service may have broken.
     pub(crate) is_about_replication: bool,
+    /// Set if its own PostgreSQL is down. Other trouble may be that of its cluster.
+    pub(crate) is_down: bool,
     /// Set if it would be in trouble, but its db node has only just restarted.
     pub(crate) is_starting: bool,
     pub source: &'static str,
@@ -51,12 +53,13 @@ impl World {
         match (managed, patroni) {
             (Some(managed), Some(patroni)) if managed.at.since(patroni.at) < CATCHES_UP => {
                 let says_more = patroni.source != Source::Log.label() || managed.role == "unknown";
-                let is_starting = managed.is_starting;
+                let (is_starting, is_down) = (managed.is_starting, managed.is_down || patroni.is_down);
                 let (first, second) = if says_more { (patroni, managed) } else { (managed, patroni) };
                 let troubled = if first.trouble.is_some() { first.clone() } else { second };
                 Some(Membership {
                     trouble: troubled.trouble,
                     is_about_replication: troubled.is_about_replication,
+                    is_down,
                     is_starting,
                     ..first
                 })
@@ -80,6 +83,7 @@ impl World {
             lag: None,
             text: instance.describe(),
             is_about_replication: matches!(trouble, Some(InstanceTrouble::NotReplicated(_))),
+            is_down: matches!(trouble, Some(InstanceTrouble::Error(_))),
             is_starting: trouble.is_none() && managed.trouble(instance, |_| false).is_some(),
             trouble: trouble.map(|trouble| trouble.describe()),
             source: "control plane",
@@ -100,6 +104,7 @@ impl World {
             text: format!("{}{paused}{citus}", member.describe()),
             trouble: cluster.trouble(member),
             is_about_replication: false,
+            is_down: cluster.has_answered && member.state == MemberState::Down,
             is_starting: false,
             source: if is_logged { Source::Log } else { survey.source }.label(),
             at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),

@@ -6,7 +6,8 @@ use std::time::Duration;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::databases::control_plane::{
-    Answers, DatabaseSpec, Delegation, ManagedDatabase, is_control_plane, is_open, keeps_secrets, newest_update,
+    Answers, DatabaseSpec, Delegation, ManagedDatabase, has_last_success, is_control_plane, is_open, keeps_secrets,
+    newest_update,
 };
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{ControlPlaneSettings, GroupKey, GroupKind, Service};
@@ -23,6 +24,9 @@ const READ: Duration = Duration::from_secs(3);
 /// The time limit of an update, during which each host asks the registry, for up to 30 s.
 const WRITE: Duration = Duration::from_secs(90);
 const DEFAULT_PORT: u16 = 3000;
+/// The tasks in one page, and the most pages that are read. Each scheduled backup of each db node is a task.
+const PAGE: usize = 100;
+const PAGES: usize = 50;
 
 pub(crate) struct ControlPlane {
     client: PortClient,
@@ -143,7 +147,9 @@ impl ControlPlane {
         spec_file: Option<&str>,
     ) -> Result<ManagedDatabase, String> {
         let whole = format!("databases/{}?include=available_upgrades", encoded(id));
-        let (database, tasks, hosts) = tokio::try_join!(self.get(&whole), self.tasks(id), self.get("hosts"))?;
+        // Only a plan needs to know which updates have failed.
+        let tasks = self.tasks(id, |page| effort == Effort::Watch || has_last_success(page));
+        let (database, tasks, hosts) = tokio::try_join!(self.get(&whole), tasks, self.get("hosts"))?;
         let services =
             if effort > Effort::Watch { self.limited(id, &DatabaseSpec::of(&database)?).await? } else { Vec::new() };
         let answers =
@@ -160,8 +166,20 @@ impl ControlPlane {
         self.docker.services_of(&group).await.map_err(|fault| fault.why())
     }
 
-    async fn tasks(&self, database: &str) -> Result<Value, String> {
-        self.get(&format!("databases/{}/tasks?limit=20", encoded(database))).await
+    /// Lists the tasks of a database, newest first, up to the first page that `is_enough`.
+    async fn tasks(&self, database: &str, is_enough: impl Fn(&Value) -> bool) -> Result<Value, String> {
+        let (mut all, mut after) = (Vec::new(), String::new());
+        for _ in 0..PAGES {
+            let page = self.get(&format!("databases/{}/tasks?limit={PAGE}{after}", encoded(database))).await?;
+            let tasks = page["tasks"].as_array().map_or(&[][..], Vec::as_slice);
+            all.extend_from_slice(tasks);
+            let last = tasks.last().and_then(|task| task["task_id"].as_str());
+            match last.filter(|_| tasks.len() == PAGE && !is_enough(&page)) {
+                Some(last) => after = format!("&after_task_id={}", encoded(last)),
+                None => break,
+            }
+        }
+        Ok(json!({ "tasks": all }))
     }
 
     pub(crate) async fn spec(&self, database: &str) -> Result<DatabaseSpec, String> {
@@ -199,7 +217,8 @@ impl ControlPlane {
 
     /// Returns the newest task that changes the spec of a database, by its id, and whether it is still open.
     pub(crate) async fn newest_task(&self, database: &str) -> Result<Option<(String, bool)>, String> {
-        Ok(newest_update(&self.tasks(database).await?))
+        let tasks = self.tasks(database, |page| newest_update(page).is_some() || has_last_success(page)).await?;
+        Ok(newest_update(&tasks))
     }
 
     /// Reads the log of a task after an entry, or from its beginning. A `limit` would drop the older entries.

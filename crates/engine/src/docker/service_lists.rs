@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use pinnace_core::swarm::databases::control_plane::is_control_plane;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{DATABASE, GroupKey, GroupKind, STACK, Service};
 
@@ -85,6 +86,20 @@ impl Docker {
 
     pub(crate) async fn services_of(&self, group: &GroupKey) -> Result<Vec<Service>, DockerError> {
         Ok(self.specs_of(group).await?.into_iter().map(|now| now.service).collect())
+    }
+
+    /// Returns the repository from which pgEdge's control plane takes its images, if its service names a mirror.
+    pub(crate) async fn pgedge_mirror(&self) -> Result<Option<String>, DockerError> {
+        const VARIABLE: &str = "PGEDGE_DOCKER_SWARM__IMAGE_REPOSITORY_HOST=";
+        // No label marks the control plane, so the whole list is read only in a swarm that has a database.
+        if self.specs(&[("label", &[DATABASE])]).await?.is_empty() {
+            return Ok(None);
+        }
+        let all = self.specs(&[]).await?;
+        let servers = all.iter().filter(|now| is_control_plane(&now.service));
+        let mut variables =
+            servers.filter_map(|now| now.spec["TaskTemplate"]["ContainerSpec"]["Env"].as_array()).flatten();
+        Ok(variables.find_map(|entry| entry.as_str()?.strip_prefix(VARIABLE)).map(str::to_owned))
     }
 
     pub(super) async fn specs_of(&self, group: &GroupKey) -> Result<Vec<ServiceRevision>, DockerError> {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::diagnosis::last_words::LogTail;
+use pinnace_core::diagnosis::last_words::{LogTail, PatroniLog};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
-use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
+use pinnace_core::swarm::postmortem::{Postmortem, ServerStarts, StaleVolume};
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::timeline::activity::Activity;
@@ -39,6 +39,7 @@ impl Docker {
             output: Vec::new(),
             was_out_of_memory: None,
             stale_volume: None,
+            starts: ServerStarts::default(),
         };
         let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
         // A program that obeys the stop after a failed health check ends without an error.
@@ -144,10 +145,13 @@ fn add_log(
     if let ([], [refusal, ..]) = (&own[..], log) {
         return Err(refusal.text.as_str().to_owned());
     }
+    let patroni = PatroniLog::read(&own);
+    let own = patroni.as_ref().map_or(own, |patroni| patroni.lines.iter().collect());
+    found.starts = patroni.as_ref().map(|patroni| patroni.starts).unwrap_or_default();
     let (variables, command) = to_mask(spec);
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
     found.first_error = wants_first_error.then(|| tail.first_error()).flatten();
-    Ok(log.len() >= asked as usize && (wants_first_error || tail.is_mostly_trace()))
+    Ok(log.len() >= asked as usize && (wants_first_error || tail.is_mostly_trace() || found.starts.failed > 0))
 }

@@ -118,6 +118,11 @@ impl VersionManifestLoader {
         }
     }
 
+    /// True unless the configuration names another repository than pgEdge's own.
+    pub(crate) fn has_default_host(&self) -> bool {
+        self.0.host == REPOSITORY_HOST
+    }
+
     /// Reads the manifest if its source is a file; a URL is not requested.
     pub fn check_file(&self) -> Result<(), String> {
         match &self.0.source {

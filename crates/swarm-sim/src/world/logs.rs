@@ -74,7 +74,11 @@ impl World {
                 }
             }
             Behaviour::NoServer => {
-                lines.push(line(began, 2, "FATAL:  could not load library \"spock.so\": file too short".to_owned()));
+                // Patroni tries again every 10 s.
+                let attempts = (0..=ended.saturating_sub(began) / (10 * SECOND)).rev().take(most).collect::<Vec<_>>();
+                for nth in attempts.into_iter().rev() {
+                    lines.extend(Self::failed_start(task, nth).map(|text| line(began + nth * 10 * SECOND, 2, text)));
+                }
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }

@@ -353,14 +353,31 @@ impl World {
             _ if cluster.led.as_ref().is_some_and(|(_, led)| *led == task.id) => {
                 format!("no action. I am ({name}), the leader with the lock")
             }
+            Some(leader) if self.behaviour(task) == Behaviour::NoServer => format!("Lock owner: {leader}; I am {name}"),
             Some(leader) => format!("no action. I am ({name}), a secondary, and following a leader ({leader})"),
             None => format!("Lock owner: None; I am {name}"),
         };
-        let line = match pgedge_scope(task) {
-            Some(_) => json!({ "levelname": "INFO", "message": format!("{pause}{text}") }).to_string(),
-            None => format!("INFO: {pause}{text}"),
-        };
+        let line = patroni_says(task, "INFO", &format!("{pause}{text}"));
         Some(((until - until % (10 * SECOND)).max(task.started? + MILLI), line))
+    }
+
+    /// Returns the lines of one attempt to start a PostgreSQL that cannot load Spock.
+    pub(super) fn failed_start(task: &Task, nth: Nanos) -> [String; 5] {
+        [
+            patroni_says(task, "INFO", "starting as a secondary"),
+            "FATAL:  could not load library \"spock.so\": file too short".to_owned(),
+            "LOG:  database system is shut down".to_owned(),
+            patroni_says(task, "INFO", &format!("postmaster pid={}", 47 + nth)),
+            patroni_says(task, "WARNING", "Retry got exception: connection problems"),
+        ]
+    }
+}
+
+/// In pgEdge's images, Patroni logs JSON.
+fn patroni_says(task: &Task, level: &str, message: &str) -> String {
+    match pgedge_scope(task) {
+        Some(_) => json!({ "levelname": level, "message": message }).to_string(),
+        None => format!("{level}: {message}"),
     }
 }
 

@@ -137,10 +137,11 @@ fn about(reference: &str, fact: &ResolvedImage) -> FactUpdate {
     FactUpdate::ImageInfo(by_digest, Fact::Known { value: Arc::new(about), at: NOW, via: FactSource::Registry })
 }
 
-/// Makes a version manifest with two versions.
+/// Makes a version manifest with three versions.
 pub fn versions() -> Fact<Arc<VersionManifest>> {
     let text = r#"{"schema_version":1,"images":{"postgres":[
         {"postgres_version":"17.9","spock_version":"5","image":"pgedge-postgres:17.9-spock5.0.6-standard-2"},
+        {"postgres_version":"17.10","spock_version":"5","image":"pgedge-postgres:17.10-spock5.0.10-standard-1"},
         {"postgres_version":"18.4","spock_version":"5","image":"pgedge-postgres:18.4-spock5.0.10-standard-1"}]}}"#;
     let value = VersionManifest::parse(text, REPOSITORY_HOST, VersionManifestOrigin::BuiltIn, None).unwrap();
     Fact::Known { value: Arc::new(value), at: NOW, via: FactSource::Curated }

@@ -187,7 +187,14 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResu
             )
         }));
     } else {
-        lines.extend(result.outcome.next.iter().map(|next| ("next", session.out.invocation.sentence(next))));
+        lines.extend(
+            result
+                .outcome
+                .next
+                .iter()
+                .chain(&result.outcome.left_to_do)
+                .map(|next| ("next", session.out.invocation.sentence(next))),
+        );
     }
     document.labelled(6, &lines);
     document

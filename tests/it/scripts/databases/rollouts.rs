@@ -500,9 +500,9 @@ async fn a_bad_variable_is_rolled_back_in_the_primary_too() {
 async fn a_member_that_fails_without_a_crash_is_quoted() {
     for tag in ["hangs", "no-stream", "dies"] {
         let said = pin(&stack(Reach::Port).led_by(1).at("node-1"), "apply", tag, &["--stuck=10"]).await.exit(1);
-        says(&said, "log: INFO: no action. I am (db_pg-2)");
+        assert!(said.has("log: starting r.example") && !said.has("no action"), "{said:?}");
     }
     let swarm = stack(Reach::Port).led_by(1);
     let result = pin(&swarm.at("node-1"), "apply", "no-stream", &["--stuck=10", "--json"]).await.exit(1).json();
-    assert!(result["failures"][0]["output"].to_string().contains("I am (db_pg-2)"), "{result}");
+    assert!(result["failures"][0]["output"].to_string().contains("starting r.example"), "{result}");
 }

@@ -368,6 +368,8 @@ fn no_finding_is_left_out() {
         Code::SpockReplication,
         Code::ControlPlaneBusy,
         Code::ControlPlaneRefuses,
+        Code::PinStays,
+        Code::UpdateWay,
         Code::SpecFromFile,
         Code::ControlPlaneRestarts,
         Code::NotChecked,

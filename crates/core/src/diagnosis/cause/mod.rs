@@ -35,7 +35,7 @@ use crate::diagnosis::{Diagnosis, Remedy, SuspectKind};
 use crate::image::registry::Facts;
 use crate::swarm::id::ServiceId;
 use crate::swarm::postmortem::{LastWords, Postmortem, Topic};
-use crate::swarm::{GroupKey, HealthState, Node, Service, Task};
+use crate::swarm::{GroupKey, HealthState, Node, Service, Task, is_postgres};
 use crate::text::command::Command;
 use crate::text::name_list::{counted, join_names};
 use crate::timeline::limits::NEW_REVISION;
@@ -122,6 +122,15 @@ fn for_member(world: &World, service: &Service, remedy: Remedy) -> Remedy {
         && service.last_update() >= world.heard.map(|now| now.before(NEW_REVISION))
         && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
     let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
+    // Only a primary shows that an image cannot replicate, but its replicas have that image too.
+    let has_twin = || {
+        let group = GroupKey::of(service);
+        world.members(&group).any(|other| other.id != service.id && other.image() == service.image())
+    };
+    if matches!(&remedy, Remedy::RollBack(id) if *id == service.id) && is_postgres(service) && is_broken() && has_twin()
+    {
+        return Remedy::RollBackGroup(GroupKey::of(service));
+    }
     if remedy.only_reads_log() && has_new_image && is_broken() {
         let rollback = Command::rollback(&GroupKey::of(service).to_string());
         return step("if that began with its image, go back", rollback).into();

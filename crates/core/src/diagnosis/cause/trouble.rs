@@ -100,7 +100,14 @@ impl<'a> Trouble<'a> {
         health.state.is_trouble() && !serves && self.survivors().is_empty()
     }
 
-    /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down.
+    /// True if it is a database member whose task runs, but whose PostgreSQL is down or does not replicate.
+    pub(crate) fn is_broken_member(&self) -> bool {
+        self.failures.is_empty()
+            && self.world.membership(self.service).is_some_and(|member| member.is_down || member.is_about_replication)
+    }
+
+    /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down, else
+    /// the one in which Patroni tries to start PostgreSQL.
     pub(crate) fn witness(&self) -> Option<&'a Task> {
         let newest = self.failures.first().copied();
         // Only the connected engine can say whether it killed a container for its memory.
@@ -110,7 +117,12 @@ impl<'a> Trouble<'a> {
         }
         let tasks = self.world.tasks(&self.service.id).iter();
         let stuck = tasks.filter(|task| matches!(task.state, TaskState::Starting | TaskState::Complete));
-        newest.or_else(|| stuck.max_by_key(|task| task.created)).filter(|task| !task.lacked_its_image())
+        let without_server = || {
+            self.world.membership(self.service).filter(|member| member.is_down)?;
+            self.world.running_tasks(&self.service.id).max_by_key(|task| task.created)
+        };
+        let found = newest.or_else(|| stuck.max_by_key(|task| task.created)).or_else(without_server);
+        found.filter(|task| !task.lacked_its_image())
     }
 
     /// Returns the postmortem of a task of this trouble. That of an earlier trouble would mislead.

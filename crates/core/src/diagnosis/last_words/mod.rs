@@ -8,6 +8,7 @@ mod fields;
 mod level;
 mod line;
 mod message;
+mod patroni;
 mod record;
 mod topic;
 mod visitors_mistakes;
@@ -24,6 +25,7 @@ use crate::text::sanitize::without_middle;
 
 pub use counter::LogCounter;
 pub use line::{is_error, json_message, timestamp_length};
+pub use patroni::PatroniLog;
 
 /// The most bytes that are kept of a line; its middle goes.
 const LENGTH: usize = 400;
@@ -167,7 +169,7 @@ mod tests {
     use crate::swarm::logs::{LogOrigin, StyledText};
     use crate::time::Time;
 
-    fn entries(lines: &[&str]) -> Vec<LogEntry> {
+    pub(super) fn entries(lines: &[&str]) -> Vec<LogEntry> {
         let entry = |(text, second): (&&str, i64)| LogEntry {
             at: Some(Time(second * 1000)),
             task: std::sync::Arc::default(),

@@ -1,6 +1,7 @@
 //! What changes and recorded deploys show.
 
 use super::Clues;
+use super::members::got_other_build;
 use crate::change::{ChangeState, OperatorCommand, StepMark};
 use crate::finding::Code;
 use crate::history::past::Past;
@@ -126,7 +127,10 @@ fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<
         if change.state == StepState::Done && has_tasks && was_watched(change.entry) {
             return Some(Clue::seen(began));
         }
-        if !failed_by_image(&change) || change.plan.finds(Code::OtherEdit, &service.name) {
+        if !failed_by_image(&change)
+            || got_other_build(past.world, service, &change)
+            || change.plan.finds(Code::OtherEdit, &service.name)
+        {
             continue;
         }
         match timeline.fault(text, began) {

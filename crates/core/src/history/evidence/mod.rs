@@ -2,12 +2,14 @@
 
 mod failed_builds;
 mod journal;
+mod members;
 mod outages;
 mod provenance;
 pub(super) mod revisions;
 mod rolled_back;
 
 pub use failed_builds::FailedBuilds;
+pub(crate) use members::fails_since_new_image;
 pub(crate) use outages::Outages;
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
 pub use rolled_back::{Reversal, RolledBack};
@@ -82,6 +84,7 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
         // A mark is the last word: it goes when its spec is seen working again.
         clues.found.push(Clue::failed_change(world.heard));
     }
+    clues.doubt_health_check();
     let in_sibling = clues.found.is_empty() && runs_in_sibling(world, group, service, image);
     clues.found.extend(in_sibling.then_some(Clue::seen(None)));
     Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
@@ -116,6 +119,7 @@ pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evi
     if let Some((release, _)) = released.filter(|_| revision.source != CandidateSource::Now) {
         clues.found.push(Clue::seen(release.reached));
     }
+    clues.doubt_health_check();
     Evidence::weigh(&clues.found)
 }
 

@@ -69,6 +69,7 @@ impl RolledBack {
                         words.entry(from).or_insert(Some(Reversal::Ordered));
                     }
                 }
+                StepState::RolledBack if super::members::got_other_build(world, service, &change) => {}
                 StepState::RolledBack
                     if from != to && !plan.goes_back() && !entry.ticket.labels.is_refused(change.at) =>
                 {

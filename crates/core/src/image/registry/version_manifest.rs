@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::reference::tag::Version;
+use crate::reference::tag::{PgEdgeTag, Version};
 use crate::reference::{ImageRef, split_host};
 use crate::time::Time;
 
@@ -166,6 +166,25 @@ impl VersionManifest {
             components.insert(name, entries);
         }
         Ok(Self { components, origin, at, problem: None })
+    }
+
+    /// Moves the images of pgEdge's own repository to a mirror. A text that is no repository is ignored.
+    pub fn move_to(&mut self, mirror: &str) {
+        for entry in self.components.values_mut().flatten() {
+            let name = entry.image.strip_prefix(REPOSITORY_HOST).and_then(|rest| rest.strip_prefix('/'));
+            let moved = name.map(|name| with_host(name, mirror));
+            if let Some(image) = moved.filter(|image| !mirror.is_empty() && ImageRef::parse(image).is_ok()) {
+                entry.image = image;
+            }
+        }
+    }
+
+    /// True if the manifest has images of this repository and variant, but not this one.
+    pub(crate) fn omits(&self, image: &ImageRef) -> bool {
+        let variant = |image: &ImageRef| Some(PgEdgeTag::parse(image.tag.as_deref()?)?.variant().to_owned());
+        let mut listed = self.of(POSTGRES).iter().filter_map(|entry| ImageRef::parse(&entry.image).ok());
+        listed.any(|listed| listed.same_repository(image) && variant(&listed) == variant(image))
+            && self.of_image(image).is_none()
     }
 
     pub(super) fn of(&self, component: &str) -> &[VersionEntry] {

@@ -167,6 +167,10 @@ pub enum GateWait {
     /// What a cluster lacks, as its members say.
     #[display("{_0}")]
     Cluster(String),
+    #[display("its turn in the control plane's task")]
+    Turn,
+    #[display("ready; the control plane's task goes on")]
+    RestOfTask,
     #[display("switchover from {from} to {to}")]
     Switchover { from: String, to: String },
     #[display("watching the new primary {member} for {}", span(*time))]

@@ -78,7 +78,7 @@ pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Lets the members change places with each other, whatever order the operator chose. A db node is finished before the next one
-/// begins, and a broken one goes first.
+/// begins, and a broken one goes first. Db nodes that are down are the exception: each gets its primary back before any replica starts.
 fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     fn rule(step: &Step) -> Option<&MemberRule> {
         step.members().next().filter(|_| step.node().is_none())
@@ -90,7 +90,9 @@ fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let works = rules.iter().filter(|other| is_peer(other)).all(|peer| peer.role >= PlannedRole::Replica);
         // The requests to the control plane have their order.
         let works = works || step.via().is_some();
-        Some((works, rules.iter().position(is_peer), place(input.kind, own.role)))
+        let ends_outage =
+            !works && !stops_for_good(input) && (own.role == PlannedRole::LastPrimary || own.cluster.len() == 1);
+        Some((!ends_outage, works, rules.iter().position(is_peer), place(input.kind, own.role)))
     });
 }
 

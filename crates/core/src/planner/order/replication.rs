@@ -65,19 +65,15 @@ fn describe(input: &Inputs<'_>, managed: Option<&ManagedDatabase>, restarted: &B
     let mut db_nodes = input.members().filter(|service| is_postgres(service)).map(member_of);
     let first = db_nodes.next()?;
     db_nodes.find(|other| *other != first)?;
-    let unchecked = |why: String| {
-        let message = format!("the replication between its db nodes is not checked: {why}");
-        Some(input.finding(Severity::Info, Code::SpockReplication, message))
+    let info = |message: String| input.finding(Severity::Info, Code::SpockReplication, message);
+    let Some(managed) = managed else {
+        return Some(info("the replication between its db nodes is not checked: no control plane answers".to_owned()));
     };
-    let Some(managed) = managed else { return unchecked("no control plane answers".to_owned()) };
-    let Some(down) = managed.describe_down() else {
-        let unknown = managed.instances.iter().find(|instance| !instance.is_known())?;
-        return unchecked(format!("the control plane does not hear from {}", unknown.db_node));
-    };
+    let Some(down) = managed.describe_down() else { return managed.describe_unchecked().map(info) };
     let message = format!("{down} already, and the change will not wait for it");
     let is_repair = input.is_rollback() || !restarted.iter().any(|db_node| managed.takes_writes(db_node));
     Some(if is_repair {
-        input.finding(Severity::Info, Code::SpockReplication, message)
+        info(message)
     } else {
         input
             .finding(Severity::Warning, Code::SpockReplication, message)

@@ -1,5 +1,6 @@
 //! How a change ended, and what the operator can do next. Verbs and the console only lay it out.
 
+mod database_spec;
 mod effects;
 mod next;
 mod running;
@@ -47,12 +48,14 @@ pub struct Outcome {
     /// What happened, as a clause.
     pub headline: String,
     pub next: Vec<Hint>,
+    /// What remains to be done, even if the change has succeeded.
+    pub left_to_do: Vec<Hint>,
 }
 
 /// The outcomes that a change of pinnace and a deploy by another tool have in common. `noun` says what has ended.
 impl Outcome {
     fn new(verdict: Verdict, headline: String, next: Option<Hint>) -> Self {
-        Self { verdict, headline, next: Vec::from_iter(next) }
+        Self { verdict, headline, next: Vec::from_iter(next), left_to_do: Vec::new() }
     }
 
     pub fn done() -> Self {
@@ -142,7 +145,7 @@ impl EndedChange<'_> {
             Verdict::Failed => self.describe_failure(),
             Verdict::Partial => self.describe_partial(naming),
         };
-        Outcome { verdict, headline, next: self.next(verdict) }
+        Outcome { verdict, headline, next: self.next(verdict), left_to_do: self.left_in_spec(verdict) }
     }
 
     fn verdict(&self) -> Verdict {

@@ -30,7 +30,7 @@ use crate::reference::product::release_lines::{changes_data, is_one_way};
 use crate::reference::tag::constancy;
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::safety_labels::UPDATE_LABEL;
-use crate::swarm::{GroupKey, Service, ServiceId};
+use crate::swarm::{GroupKey, Service, ServiceId, is_postgres};
 use crate::time::{Time, age};
 use crate::world::World;
 
@@ -154,6 +154,7 @@ pub fn queries(service: &Service, world: &World, facts: &Facts) -> BTreeSet<Fact
     let all = head
         .into_iter()
         .chain([FactQuery::Tags(image.repository().to_owned())])
+        .chain(is_postgres(service).then_some(FactQuery::Versions))
         .chain(Rebuilt::queries(service, world, facts));
     all.filter(|query| !crate::image::registry::is_answered(query, facts)).collect()
 }
@@ -310,8 +311,17 @@ impl Outdated {
                 newer.all.iter().take(AGED).map(|(_, tag)| format!("{}:{tag}", image.repository())).collect();
             self.date_queries.extend(Build::queries(texts.iter().map(String::as_str), facts));
         }
+        // pgEdge pushes builds before it has tested and listed them.
+        let manifest = facts.versions().known().filter(|_| is_postgres(service));
+        let is_unlisted = |tag: &str| {
+            let offered = || ImageRef::parse(&format!("{}:{tag}", image.repository())).ok();
+            manifest.is_some_and(|manifest| offered().is_some_and(|offered| manifest.omits(&offered)))
+        };
+        if let Some((_, tag)) = newer.all.first().filter(|(_, tag)| is_unlisted(tag)) {
+            self.notes.push(format!("{tag} is not in pgEdge's version manifest"));
+        }
         for level in [Level::Patch, Level::Minor, Level::Major] {
-            for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
+            for (_, tag) in newer.all.iter().filter(|(its, tag)| *its == level && !is_unlisted(tag)) {
                 let text = format!("{}:{tag}", image.repository());
                 let build = Build::of(&text, facts);
                 let offer = Offer::new(level, tag, text.clone(), build.as_ref());

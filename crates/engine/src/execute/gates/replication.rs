@@ -32,8 +32,8 @@ pub(super) struct ReplicationGate {
 enum Seen {
     /// The control plane is still restarting instances for this step's request.
     Busy,
-    /// With what was down before, and still is.
-    Whole(Option<String>),
+    /// Nothing lacks that worked before. The text says what is known to work.
+    Whole(String),
     Lacks(String),
     /// Why the control plane does not tell.
     Unknown(String),
@@ -55,7 +55,9 @@ impl ReplicationGate {
         }
         let seen = match self.read(run).await {
             Ok(managed) if turn.step.via().is_some() && managed.activity().is_some() => Seen::Busy,
-            Ok(managed) => managed.lack(&self.rule).map_or_else(|| Seen::Whole(managed.describe_down()), Seen::Lacks),
+            Ok(managed) => {
+                managed.lack(&self.rule).map_or_else(|| Seen::Whole(managed.describe_replication()), Seen::Lacks)
+            }
             Err(why) => Seen::Unknown(why),
         };
         self.seen.insert((run.now(), seen)).1.clone()
@@ -113,8 +115,7 @@ impl Gate for ReplicationGate {
         let (seen, now) = (self.look(run, watch.turn).await, run.now());
         let (lack, is_known) = match seen {
             Seen::Busy => {
-                let wait = GateWait::Cluster("ready; the control plane's task goes on".to_owned());
-                sight.verdict = Convergence::Pending(Wait::Gate(wait));
+                sight.verdict = Convergence::Pending(Wait::Gate(GateWait::RestOfTask));
                 return Ok(Ruling::Hold);
             }
             Seen::Whole(_) if self.rule.subscriptions.is_empty() => {
@@ -127,12 +128,9 @@ impl Gate for ReplicationGate {
                     span(STEADY_REPLICATION)
                 ))));
             }
-            Seen::Whole(down) => {
+            Seen::Whole(text) => {
                 self.is_over = true;
-                watch.note(
-                    run,
-                    down.map_or_else(|| "the db nodes replicate".to_owned(), |down| format!("{down}, as before")),
-                );
+                watch.note(run, text);
                 return Ok(Ruling::Pass);
             }
             Seen::Lacks(lack) => (lack, true),

@@ -38,6 +38,10 @@ impl World {
         let mut told = json!({ "id": label(service, "instance.id")?, "host_id": host_of(service), "node_name": db_node,
             "state": "unknown", "created_at": now, "updated_at": now });
         if self.control_plane.as_ref()?.unreachable.iter().any(|host| host == host_of(service)) {
+            // An instance at which a task has failed keeps its last report.
+            if self.control_plane.as_ref()?.databases.get(database)?.failed.contains_key(&service.spec.name) {
+                (told["state"], told["postgres"]) = ("failed".into(), json!({ "role": "primary" }));
+            }
             return Some(told);
         }
         told["status_updated_at"] = now.into();

@@ -42,8 +42,9 @@ pub struct Database {
     /// The stored spec, with its secrets.
     pub spec: Value,
     pub state: &'static str,
-    /// The oldest first.
+    /// Its updates and upgrades, and its backups, each with the oldest first.
     pub tasks: Vec<Task>,
+    pub backups: Vec<Task>,
     /// The images of supporting services without a pin.
     defaults: BTreeMap<String, String>,
     /// What each instance got from the manifest, with its version. Only another version looks there again.
@@ -64,6 +65,14 @@ pub fn host_of(service: &Service) -> &str {
 pub fn version_of(image: &str) -> Option<&str> {
     let tag = image.split('@').next()?.rsplit_once(':')?.1;
     Some(tag.split_once("-spock")?.0)
+}
+
+/// Removes the versions of the db nodes that equal the database's. No update does that.
+pub fn inherit_versions(spec: &mut Value) {
+    let shared = spec["postgres_version"].clone();
+    for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        node.retain(|key, version| key != "postgres_version" || *version != shared);
+    }
 }
 
 /// Returns the pin and the version of a db node. Its own options replace the database's entirely.
@@ -166,7 +175,7 @@ impl World {
         });
         let running: BTreeMap<String, String> = running.collect();
         let Some(database) = self.database(id).filter(|database| database.state != "modifying") else { return };
-        let shared = database.spec["postgres_version"].clone();
+        let (shared, before) = (database.spec["postgres_version"].clone(), database.spec.clone());
         for node in database.spec["nodes"].as_array_mut().into_iter().flatten() {
             let version = running.get(node["name"].as_str().unwrap_or_default());
             if let Some(version) =
@@ -174,6 +183,9 @@ impl World {
             {
                 node["postgres_version"] = version.as_str().into();
             }
+        }
+        if database.spec != before {
+            inherit_versions(&mut database.spec);
         }
     }
 }

@@ -12,8 +12,9 @@ use crate::world::model::Service;
 use crate::world::time::{Nanos, SECOND};
 use crate::world::{ServiceUpdate, Timer, World, list};
 
-/// The time for which it waits for a service, and then for its server.
+/// The time for which it waits for a service, and the time after which it notices that PostgreSQL cannot start.
 const TIMEOUT: Nanos = 300 * SECOND;
+const START_FAILS: Nanos = 30 * SECOND;
 const CANCELLING: Nanos = 3 * SECOND;
 
 /// An update or an upgrade.
@@ -79,11 +80,9 @@ impl Task {
 }
 
 impl World {
-    /// Stores a spec, and begins the task that carries it out.
-    pub fn begin_database_task(&mut self, id: &str, kind: &'static str, spec: Value) {
+    fn new_database_task(&mut self, kind: &'static str) -> Task {
         let (created, number) = (self.now, self.bump());
-        let Some(database) = self.database(id) else { return };
-        database.tasks.push(Task {
+        Task {
             id: format!("0199aa00-0000-7000-8000-{number:012}"),
             kind,
             status: "running",
@@ -93,9 +92,22 @@ impl World {
             left: VecDeque::new(),
             phase: Phase::Refresh,
             since: created,
-        });
+        }
+    }
+
+    /// Stores a spec, and begins the task that carries it out.
+    pub fn begin_database_task(&mut self, id: &str, kind: &'static str, spec: Value) {
+        let task = self.new_database_task(kind);
+        let Some(database) = self.database(id) else { return };
+        database.tasks.push(task);
         (database.spec, database.state) = (spec, "modifying");
         self.plant(SECOND, Timer::DatabaseTask(id.to_owned()));
+    }
+
+    /// Runs a scheduled backup of one db node, which is a task too, whatever the state of the database.
+    pub fn back_up_database(&mut self, id: &str) {
+        let task = Task { status: "completed", ..self.new_database_task("node_backup") };
+        self.database(id).into_iter().for_each(|database| database.backups.push(task.clone()));
     }
 
     /// Cancels the running task of a database, which takes a moment.
@@ -199,11 +211,15 @@ impl World {
                 task.left.pop_front();
             }
             Phase::Service | Phase::Instance => {
-                if now > task.since + TIMEOUT {
+                let (limit, cause) = if task.phase == Phase::Service {
+                    (TIMEOUT, "failed to wait for postgres service to start: context deadline exceeded")
+                } else {
+                    (START_FAILS, "failed to wait for patroni to enter running state: start failed")
+                };
+                if now > task.since + limit {
                     task.say(now, "error while updating", resource, instance);
                     task.status = "failed";
-                    task.error =
-                        Some(format!("failed to update resource {resource}::{instance}: context deadline exceeded"));
+                    task.error = Some(format!("failed to update resource {resource}::{instance}: {cause}"));
                     self.database(id)
                         .into_iter()
                         .for_each(|database| drop(database.failed.insert(name.clone(), image.clone())));

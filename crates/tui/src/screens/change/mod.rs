@@ -12,7 +12,7 @@ use pinnace_core::change::{
 };
 use pinnace_core::diagnosis::cause;
 use pinnace_core::diagnosis::spread::UnevenSpread;
-use pinnace_core::finding::{Code, Severity};
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::history::failed_here;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
@@ -198,6 +198,13 @@ impl ShownChange<'_> {
                 && (step.canary().is_none() || progress.hold.is_released())
         };
         self.plan?.active().find(is_rolling).map(|(_, step)| step)
+    }
+
+    /// False if the control plane has carried out the whole change, or if its plan found that the control plane would refuse it.
+    pub(crate) fn may_go_into_spec(&self) -> bool {
+        let is_done = matches!(self.progress.ended, Some((ChangeState::Done, _)));
+        let has_no_remedy = |finding: &Finding| finding.is(Code::WillBeOverwritten) && finding.hint.is_empty();
+        !self.plan.is_some_and(|plan| (is_done && plan.is_delegated()) || plan.findings.iter().any(has_no_remedy))
     }
 
     /// Returns whether a stop keeps anything from happening, or has been ordered: the key then detaches.
@@ -406,7 +413,7 @@ impl Screen for ChangeScreenState {
             (Action::ContinuePastFailure, self.offers(model, OperatorCommand::Continue)),
             (Action::Rollback, self.offers(model, OperatorCommand::RollBack)),
             (Action::ResumeKeep, self.offers(model, OperatorCommand::KeepAsIs)),
-            (Action::MakePermanent, true),
+            (Action::MakePermanent, shown(model, self).is_none_or(|seen| seen.may_go_into_spec())),
             (Action::Logs, true),
             (Action::Details, true),
             (Action::History, true),

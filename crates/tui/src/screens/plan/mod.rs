@@ -25,6 +25,7 @@ use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
@@ -225,11 +226,15 @@ impl PlanState {
     /// Returns whether the plan goes through the control plane, or says why it cannot.
     pub(crate) fn is_delegated(&self) -> bool {
         let plan = &self.shown.plan;
-        let is_by_setting = || {
-            plan.steps.iter().any(|step| step.via().is_some())
-                || plan.findings.iter().any(|finding| finding.is(Code::ControlPlaneRefuses))
-        };
+        let is_by_setting =
+            || plan.is_delegated() || plan.findings.iter().any(|finding| finding.is(Code::ControlPlaneRefuses));
         self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
+    }
+
+    /// True if a finding advises going through the control plane.
+    fn advises_control_plane(&self) -> bool {
+        let advice = Command::With(Flag::ViaControlPlane);
+        self.shown.plan.findings.iter().any(|finding| finding.hint.command() == Some(&advice))
     }
 
     fn pulls_first(&self) -> bool {
@@ -519,7 +524,7 @@ impl Screen for PlanState {
             (Action::Apply, !is_idle && self.each().all(|plan| plan.fresh != Freshness::Incomplete)),
             (Action::Acknowledge, !is_idle && self.warnings == AcknowledgementState::Missing),
             (Action::AcceptUnverified, self.unchecked == AcknowledgementState::Missing),
-            (Action::Via, has_finding(Code::WillBeOverwritten) && !self.is_delegated()),
+            (Action::Via, self.advises_control_plane() && !self.is_delegated()),
             (Action::ToggleFold, self.chosen_part().is_some()),
             (Action::MarkAll, true),
             (Action::WholeDeploy, has_finding(Code::SameDeploy) && !self.options.rollback.whole_deploy),

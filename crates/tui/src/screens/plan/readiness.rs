@@ -85,10 +85,22 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     let is_known = || model.clusters[screen.cluster].world.has_control_plane(group) || screen.is_delegated();
     if !matches!(screen.goal, Goal::Pins { .. } | Goal::Refresh { .. }) {
         Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
+    } else if let Some(why) = closed_way(screen) {
+        Err(Unavailable::Obstacle(why))
     } else if group.kind == GroupKind::Database && is_known() {
         Ok(())
     } else {
         Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()))
+    }
+}
+
+/// Returns why the way that the plan does not take would not work. The note about its way has either that reason or the offer.
+fn closed_way(screen: &PlanState) -> Option<String> {
+    let hint = &screen.shown.plan.findings.iter().find(|finding| finding.is(Code::UpdateWay))?.hint;
+    if screen.is_delegated() {
+        hint.is_empty().then(|| "a direct update would not work".to_owned())
+    } else {
+        (!hint.is_empty()).then(|| hint.to_string())
     }
 }
 

@@ -91,7 +91,8 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
     let [Effect::SavePlan { name, text }] = effects.as_slice() else { panic!("{effects:?}") };
     let saved = SavedPlan::read(text).unwrap();
     let stored = |plan| serde_json::to_value(plan).unwrap();
-    assert_eq!((stored(&saved.plan), &saved.options), (stored(&shown(&state).shown.plan), &shown(&state).options));
+    let options = pinnace_core::plan::PlanOptions { is_interactive: false, ..shown(&state).options.clone() };
+    assert_eq!((stored(&saved.plan), saved.options), (stored(&shown(&state).shown.plan), options));
     assert_eq!(*name, format!("storefront-{}", saved.plan.id));
     // A stale plan is not saved.
     let mut service = crate::fixture::bad_night(0).remove(0).service;

@@ -53,9 +53,54 @@ async fn a_bad_image_ends_at_the_first_db_node_by_both_ways() {
         );
         assert_eq!(has_had(&operator, INSTANCES[0], tag), (tag, way) == (NO_REPLICATION, "control-plane"), "{said:?}");
         assert!(state(&operator) != "modifying" && (tag != BAD || said.took < Duration::from_secs(60)), "{said:?}");
-        assert_eq!(said.has("`pinnace apply database/shop --via control-plane` corrects that"), way == "control-plane");
+        assert_eq!(tells_of_spec(&said), way == "control-plane", "{said:?}");
         follow_hints(&operator, &format!("{tag} {way}")).await;
     }
+}
+
+/// The first db node is n1, which has a replica, or n2, which has none.
+#[test]
+fn so_it_does_with_backups_a_silent_server_and_either_kind_of_db_node() {
+    for tag in BAD_IMAGES {
+        for db_node in ["n1", "n2"] {
+            alone(from_one_db_node(tag, db_node, "control-plane", None));
+            for host in ["host-1", "host-2"] {
+                alone(from_one_db_node(tag, db_node, "direct", Some(host)));
+            }
+        }
+    }
+}
+
+async fn from_one_db_node(tag: &str, db_node: &str, way: &str, silent: Option<&str>) {
+    let operator = operator("v0.10.0", "");
+    let of_owner = spec(&operator);
+    back_up(&operator);
+    silence(&operator, silent);
+    let pin = format!("--pin={db_node}={}", image(tag));
+    let said = operator.run(&["apply", "shop", &pin, "--via", way, "--ack", "--stuck", "30"]).await;
+    let context = format!("{tag} on {db_node}, {way}, silent {silent:?}: {said:?}");
+    // Only the server of the other db node reports whether the writes arrive there.
+    let (other, its_host) = if db_node == "n1" { ("n2", "host-2") } else { ("n1", "host-1") };
+    if (tag, silent) == (NO_REPLICATION, Some(its_host)) {
+        assert!(
+            said.has(&format!("replication to {other} is not checked")) && !said.has("the db nodes replicate"),
+            "{context}"
+        );
+        return;
+    }
+    assert_eq!((said.code, runs(&operator)), (Some(1), [OLD; 3].map(String::from)), "{context}");
+    assert_eq!(tells_of_spec(&said), spec(&operator) != of_owner, "{context}");
+    back_up(&operator);
+    silence(&operator, None);
+    follow_hints(&operator, &context).await;
+    assert_eq!(spec(&operator), of_owner, "{context}");
+}
+
+/// True if the last lines say how to correct the spec. None of them may be there twice.
+fn tells_of_spec(said: &Said) -> bool {
+    let hints: Vec<&str> = last_lines(said).into_iter().filter(|line| line.starts_with("hint:")).collect();
+    assert_eq!(hints.len(), hints.iter().collect::<std::collections::BTreeSet<_>>().len(), "{said:?}");
+    hints.iter().any(|line| line.contains("--via control-plane` corrects that"))
 }
 
 #[test]
@@ -103,6 +148,9 @@ async fn killed_at((nth, at): (usize, When), command: &[&str], tag: &str) {
         said = Some(resume(&second, "shop", &["--continue", "--ack"]).await);
     }
     let context = format!("{command:?}, killed {at:?} write {nth}: {said:?}");
+    if let Some(said) = said.filter(|said| said.code == Some(1) && pins(&second).contains(&tag.to_owned())) {
+        assert!(tells_of_spec(&said), "{context}");
+    }
     follow_hints(&second, &context).await;
     assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
 }
@@ -183,7 +231,9 @@ async fn after_a_failed_task(db_node: usize) -> Operator {
     let operator = operator("v0.10.0", "");
     pinned_by_another(&operator, Some(db_node), BAD);
     task_ends(&operator).await;
-    operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    assert!(last_lines(&said).iter().any(|line| line.contains("--via control-plane")), "{said:?}");
+    back_up(&operator);
     operator
 }
 

@@ -1,7 +1,9 @@
 //! A database of pgEdge with its simulated control plane, which is found from its service.
 
 mod bad_images;
+mod outages;
 mod requests;
+mod specs;
 mod workflows;
 
 use super::*;
@@ -133,6 +135,23 @@ fn has_had(operator: &Operator, instance: &str, tag: &str) -> bool {
         .swarm
         .sim
         .with(|world| world.tasks().any(|task| task.spec.name == instance && tag_of(&json!(task.spec.image)) == tag))
+}
+
+/// Runs more scheduled backups than one page of tasks holds.
+fn back_up(operator: &Operator) {
+    operator.wire.swarm.sim.with(|world| (0..250).for_each(|_| world.back_up_database("shop")));
+}
+
+/// Stops the control plane's server on a host, or on none.
+fn silence(operator: &Operator, host: Option<&str>) {
+    let hosts = Vec::from_iter(host.map(str::to_owned));
+    operator.wire.swarm.sim.with(|world| world.control_plane.as_mut().unwrap().unreachable = hosts);
+}
+
+/// Returns what a command printed after its progress.
+fn last_lines(said: &Said) -> Vec<&str> {
+    let out = said.out.lines().rev().take_while(|line| !line.starts_with(|first: char| first.is_ascii_digit()));
+    out.chain(said.err.lines()).collect()
 }
 
 /// Waits until the task of the control plane has ended.

@@ -23,8 +23,7 @@ async fn by_command(operator: &Operator, edit: Edit) -> bool {
     apply(operator, &Vec::from_iter(option.as_deref())).await.code == Some(0)
 }
 
-async fn by_keys(operator: &Operator, edit: Edit) -> bool {
-    let mut desk = Desk::open(operator, (80, 24));
+async fn open_pins(desk: &mut Desk) {
     desk.wait("the database", 30, |text| text.contains("shop")).await;
     desk.press("/");
     desk.type_in("shop");
@@ -32,6 +31,11 @@ async fn by_keys(operator: &Operator, edit: Edit) -> bool {
     desk.wait("its control plane", 30, |text| text.contains("control plane")).await;
     desk.press("p");
     desk.wait("the table", 30, |text| text.contains("Pins of shop") && text.contains("RUNS")).await;
+}
+
+async fn by_keys(operator: &Operator, edit: Edit) -> bool {
+    let mut desk = Desk::open(operator, (80, 24));
+    open_pins(&mut desk).await;
     let (Edit::Pin(level, _) | Edit::Clear(level)) = edit else { return desk.text().contains("none. A pin is") };
     desk.press(if level == "." { "g g" } else { "G" });
     if let Edit::Pin(_, tag) = edit {
@@ -52,13 +56,14 @@ async fn by_keys(operator: &Operator, edit: Edit) -> bool {
     }
     desk.wait("the edit", 30, |text| text.contains("1 edit, not applied")).await;
     desk.press("P");
-    desk.wait("the direct plan", 30, |text| text.contains("preview") && text.contains("a apply")).await;
-    let restarts = desk.text().contains("next task");
-    assert_eq!(desk.text().lines().last().unwrap().contains(" V "), restarts, "{}", desk.text());
-    desk.press("V");
-    desk.wait("the other plan", 30, |text| text.contains("control plane's spec") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("The control plane makes this") && text.contains("a apply")).await;
     desk.press("a");
+    if matches!(edit, Edit::Pin(".", OWN)) {
+        desk.wait("the turn of each instance", 60, |text| text.contains("○ waiting") && text.contains("not started"))
+            .await;
+    }
     desk.wait("the end", 400, |text| text.contains("Done.")).await;
+    assert!(!desk.text().contains("make it last"), "{}", desk.text());
     true
 }
 
@@ -116,5 +121,39 @@ async fn every_way_to_clear_a_custom_pin_returns_to_the_manifest() {
         );
         assert!(!said.has("major-jump"), "{said:?}");
         assert_eq!(said.has("`--via control-plane` makes it last"), !is_lasting, "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pin_is_direct_on_request_or_if_the_control_plane_would_refuse_it() {
+    for is_refused in [false, true] {
+        let operator = operator("v0.10.0", if is_refused { MCP } else { "" });
+        let mut desk = Desk::open(&operator, (120, 40));
+        open_pins(&mut desk).await;
+        desk.press("g g enter");
+        desk.type_in(&image(OWN));
+        desk.wait("the image", 30, |text| text.contains("Exists: ")).await;
+        desk.press("enter");
+        desk.press("P");
+        if !is_refused {
+            desk.wait("the offer", 30, |text| text.contains("V updates the")).await;
+            desk.press("V");
+        }
+        desk.wait("the plan", 30, |text| text.contains("innace updates the services") && text.contains("a apply"))
+            .await;
+        assert_eq!(desk.text().contains(" V "), !is_refused, "{}", desk.text());
+        assert_eq!(desk.text().contains("control plane cannot make"), is_refused, "{}", desk.text());
+        desk.press("a");
+        desk.wait("the end", 400, |text| text.contains("Done.")).await;
+        assert!(posts(&operator).is_empty());
+        assert_eq!(desk.text().contains(" V "), !is_refused, "{}", desk.text());
+        if !is_refused {
+            desk.wait("the key", 30, |text| text.contains("V make it last")).await;
+            desk.press("V");
+            desk.wait("the spec's plan", 30, |text| text.contains("preview") && text.contains("a apply")).await;
+            desk.press("a");
+            desk.wait("its end", 400, |text| text.contains("Done.")).await;
+            assert_eq!(pins(&operator), [OWN, "", ""]);
+        }
     }
 }

@@ -4,7 +4,7 @@ use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
 use crate::diagnosis::cause::trouble::{Trouble, was_failing};
-use crate::history::{Past, failed_here, ran_here};
+use crate::history::{Past, failed_here, fails_since_new_image, ran_here};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, TaskState, UpdateState};
 use crate::time::Time;
@@ -146,6 +146,9 @@ fn had_recovered(trouble: &Trouble<'_>) -> bool {
 
 fn start(trouble: &Trouble<'_>, written: Time) -> Start {
     let Some(first) = trouble.failures.last() else {
+        if trouble.is_broken_member() && fails_since_new_image(&Past::of(trouble.world, trouble.service)) {
+            return Start::NeverUp;
+        }
         // A drain pauses a rollout too, and then all tasks run.
         let is_short = trouble.health.running < trouble.health.desired;
         let had_come_up = trouble.timeline.runs.iter().any(|run| {

@@ -28,7 +28,7 @@ fn direct() -> Hint {
 pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -> Result<(), Problem> {
     let none = BTreeSet::new();
     let is_database = input.group.kind == GroupKind::Database;
-    let by_setting = is_database && input.facts.control_plane().is_some_and(|setting| setting.is_default);
+    let by_setting = is_database && input.facts.control_plane().is_some_and(|setting| setting.is_default == Some(true));
     let is_chosen = input.options.via.map_or(by_setting, |via| via == Via::ControlPlane);
     let named = match input.goal {
         Goal::Permanent { .. } => Some(&none),
@@ -104,6 +104,7 @@ fn delegate(
         return Err(Problem::new(why, direct()));
     }
     draft.want(input, FactQuery::Versions);
+    input.members().for_each(|service| draft.want_history(input, service));
     if !draft.wants.is_empty() {
         return Ok(());
     }
@@ -149,6 +150,7 @@ fn delegate(
         request.first = None;
     }
     obstacles::note_others(input, draft, &targets);
+    draft.findings.extend(obstacles::needed_pin(input, &targets));
     if draft.steps.is_empty() {
         let message = "the control plane's spec has these images already";
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));

@@ -74,6 +74,15 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &T
     }
 }
 
+/// Explains why the spec names the manifest's image, although the operator asked for no pin.
+pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Finding> {
+    let mut wanted = targets.parts.values().map(|target| &target.wanted);
+    let (runs, earlier) = wanted.find_map(|entry| Some((short(&entry.runs), short(entry.prevents.as_ref()?))))?;
+    let message = format!("the spec has to name {runs}: without a pin, the control plane would deploy {earlier}");
+    let hint = "clear that pin when you move to the next version of PostgreSQL";
+    Some(input.finding(Severity::Info, Code::PinStays, message).hint(hint))
+}
+
 /// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
 pub(super) fn completes(
     input: &Inputs<'_>,

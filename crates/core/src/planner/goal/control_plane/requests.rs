@@ -68,8 +68,9 @@ pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Pa
         }
         requests.push((batch, layout.clone()));
     }
-    if let Some((_, last)) = requests.last_mut() {
+    if let Some(((_, last), earlier)) = requests.split_last_mut() {
         last.set_database(targets.shared.clone());
+        last.inherit_versions(earlier.last().map_or(now, |(_, stored)| stored));
     }
     requests
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::direct;
-use crate::history::{evidence, has_own_trouble};
+use crate::history::{Past, evidence, has_own_trouble};
 use crate::pinning::image_of_manifest;
 use crate::pins::{self, MANIFEST, PinDoc, PinScope};
 use crate::plan::Step;
@@ -30,6 +30,14 @@ pub(super) struct Entry {
     pub pin: Option<String>,
     /// The image that the services are expected to run then.
     pub runs: String,
+    /// The build that the control plane would return to, if the pin is only there to prevent that.
+    pub prevents: Option<String>,
+}
+
+impl Entry {
+    fn new(pin: Option<&str>, runs: &str) -> Self {
+        Self { pin: pin.map(str::to_owned), runs: runs.to_owned(), prevents: None }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -180,7 +188,9 @@ impl PinEdit<'_, '_> {
         let Inputs { world, group, .. } = *self.input;
         let instances = || self.input.members().filter(|service| is_postgres(service));
         let wanted = |service: &Service| Some(parts.get(&part_of(service)?)?.wanted.pin.clone());
-        let is_set = shared.is_some() || self.after.pins.contains_key(&PinScope::Group);
+        let is_needed =
+            |service| part_of(service).and_then(|part| parts.get(&part)?.wanted.prevents.as_ref()).is_some();
+        let is_set = shared.is_some() || self.after.pins.contains_key(&PinScope::Group) || instances().all(is_needed);
         if !is_set || instances().any(|service| wanted(service).as_ref() == Some(&shared)) {
             return shared;
         }
@@ -202,7 +212,8 @@ impl PinEdit<'_, '_> {
             return Some(pin.to_owned());
         }
         let is_of_manifest = self.manifest_image(&PinDoc::default(), service).as_deref() == Some(without_digest(image));
-        let needs_none = is_of_manifest || (stored.is_none() && looks_chosen(service));
+        let needs_none = (is_of_manifest && self.remembered_build(service, image).is_none())
+            || (stored.is_none() && looks_chosen(service));
         (!needs_none).then(|| image.to_owned())
     }
 
@@ -212,19 +223,29 @@ impl PinEdit<'_, '_> {
             let why = format!("the manifest's image for {} is not known", member_of(service));
             Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
         })?;
-        // The control plane looks into its manifest only for another version, so a newer build has to be named.
-        let is_same_version =
-            tag(&runs).zip(tag(service.image())).is_some_and(|(new, old)| new.postgres == old.postgres);
-        let is_chosen = self.layout.pin(service).is_none() && looks_chosen(service);
-        Ok(Entry { pin: (is_chosen && is_same_version && runs != service.image()).then(|| runs.clone()), runs })
+        let Some(remembered) = self.remembered_build(service, &runs) else { return Ok(Entry::new(None, &runs)) };
+        let pin = self.layout.pin(service).filter(|pin| pins::means(&runs, pin)).unwrap_or(&runs);
+        Ok(Entry { prevents: Some(remembered), ..Entry::new(Some(pin), pin) })
+    }
+
+    /// Returns the other build that the control plane would deploy in place of an image of the manifest. The control plane keeps the
+    /// build that it first chose for a version, even beneath a pin. Its API does not show that build, but the service's past does.
+    fn remembered_build(&self, service: &Service, of_manifest: &str) -> Option<String> {
+        let (wanted, past) = (tag(of_manifest)?, Past::of(self.input.world, service));
+        let was_chosen = |image: &&str| {
+            let is_like =
+                tag(image).is_some_and(|tag| tag.postgres == wanted.postgres && tag.variant() == wanted.variant());
+            is_like && digest_of(image).is_none() && Some(*image) != self.layout.pin(service)
+        };
+        let mut chosen = past.deploys.iter().map(|deploy| deploy.image).filter(was_chosen);
+        chosen.find(|image| *image != without_digest(of_manifest)).map(str::to_owned)
     }
 
     fn target_of<'s>(&self, service: &'s Service, shared: Option<&str>) -> Result<ServiceTarget<'s>, Problem> {
         let Inputs { world, group, .. } = *self.input;
         let (image, planned) = (service.image(), self.planned_image(service));
-        let pinned = |pin: &str| Entry { pin: Some(pin.to_owned()), runs: pin.to_owned() };
-        let kept =
-            self.keeping_pin(service).map_or_else(|| Entry { pin: None, runs: image.to_owned() }, |pin| pinned(&pin));
+        let pinned = |pin: &str| Entry::new(Some(pin), pin);
+        let kept = self.keeping_pin(service).map_or_else(|| Entry::new(None, image), |pin| pinned(&pin));
         let is_edited = self.steps.iter().any(|step| step.is_on(&service.id));
         // A pin that only the spec has stays when a weaker one is cleared.
         let has_own = self.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);

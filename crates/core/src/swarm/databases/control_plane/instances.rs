@@ -64,6 +64,11 @@ fn brief(error: &str) -> String {
 }
 
 impl Instance {
+    /// Forgets the last report of an instance whose host is silent. The control plane only does so for one that was available.
+    pub(super) fn silenced(self) -> Self {
+        Self { state: "unknown".to_owned(), role: String::new(), error: None, providers: Vec::new(), ..self }
+    }
+
     pub(super) fn read(instance: &Value) -> Self {
         let provider = |subscription: &Value| (text(&subscription["provider_node"]), text(&subscription["status"]));
         Self {
@@ -123,6 +128,31 @@ impl ManagedDatabase {
         self.instances_of(db_node).any(Instance::takes_writes)
     }
 
+    /// True if the control plane may not hear from the primary of a db node. The others still report their subscriptions to it.
+    fn is_silent(&self, db_node: &str) -> bool {
+        !self.takes_writes(db_node) && !self.instances_of(db_node).all(Instance::is_known)
+    }
+
+    /// Names the db nodes whose own subscriptions nobody reports, if there are any.
+    pub(crate) fn describe_unchecked(&self) -> Option<String> {
+        let silent: Vec<&String> = self.order.iter().filter(|db_node| self.is_silent(db_node)).collect();
+        let names = join_names(&silent, NAMED);
+        (!silent.is_empty())
+            .then(|| format!("replication to {names} is not checked: the control plane does not hear from {names}"))
+    }
+
+    /// Says how far the db nodes replicate, after a restart that has not made it worse.
+    pub fn describe_replication(&self) -> String {
+        let down = self.describe_down().map(|down| format!("{down}, as before"));
+        let gaps: Vec<String> = down.into_iter().chain(self.describe_unchecked()).collect();
+        if gaps.is_empty() { "the db nodes replicate".to_owned() } else { gaps.join("; ") }
+    }
+
+    /// True if the writes of a db node do not reach another one.
+    pub(crate) fn is_down_from(&self, db_node: &str) -> bool {
+        self.down().iter().any(|down| down.from == db_node)
+    }
+
     fn subscriptions_with(&self, statuses: &[&str]) -> BTreeSet<Subscription> {
         let mut found = BTreeSet::new();
         for instance in self.instances.iter().filter(|instance| instance.takes_writes()) {
@@ -135,7 +165,7 @@ impl ManagedDatabase {
     /// Returns the subscriptions that work. One still reads as replicating for a while after its provider has stopped.
     pub(crate) fn replicating(&self) -> BTreeSet<Subscription> {
         let mut all = self.subscriptions_with(&["replicating"]);
-        all.retain(|subscription| self.takes_writes(&subscription.from));
+        all.retain(|subscription| self.takes_writes(&subscription.from) || self.is_silent(&subscription.from));
         all
     }
 
@@ -144,7 +174,7 @@ impl ManagedDatabase {
     }
 
     /// Names the subscriptions that are down, if any are.
-    pub fn describe_down(&self) -> Option<String> {
+    pub(crate) fn describe_down(&self) -> Option<String> {
         describe_down(&self.down())
     }
 
@@ -168,12 +198,14 @@ impl ManagedDatabase {
         // A subscription is also down while its provider is, which is the provider's trouble then.
         let down = self.down().into_iter().filter(|down| down.from == *own && !is_starting(&down.to));
         let to: Vec<String> = down.map(|down| down.to).collect();
-        (instance.takes_writes() && !to.is_empty()).then_some(InstanceTrouble::NotReplicated(to))
+        let may_be_primary = instance.takes_writes() || (self.is_silent(own) && !instance.is_known());
+        (may_be_primary && !to.is_empty()).then_some(InstanceTrouble::NotReplicated(to))
     }
 
     /// Says which of a rule's subscriptions do not replicate.
     pub fn lacking_subscriptions(&self, rule: &ReplicationRule) -> Option<String> {
-        describe_down(rule.subscriptions.difference(&self.replicating()))
+        let replicating = self.replicating();
+        describe_down(rule.subscriptions.difference(&replicating).filter(|lacking| !self.is_silent(&lacking.to)))
     }
 
     /// Says what the instance of a rule lacks, or else its subscriptions.
@@ -214,7 +246,7 @@ mod tests {
             (captured!("database-crashing"), &[stopped, ""], 0),
             (captured!("database-nostart"), &[REFUSED; 3], 0),
             (captured!("database-norepl"), &["replication to n2 is down", "replication to n1 is down"], 0),
-            (captured!("database-host-down"), &["", ""], 0),
+            (captured!("database-host-down"), &["", ""], 1),
         ];
         for (text, troubles, replicating) in cases {
             let managed = read(text, captured!("hosts-healthy"));

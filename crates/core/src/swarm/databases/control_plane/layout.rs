@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::reference::image_at;
+use crate::reference::tag::Version;
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::sanitize::clean;
 
@@ -82,6 +83,29 @@ impl ImageLayout {
             let (image, version) = before.of_node(name);
             self.set_node(name, image, version);
         }
+    }
+
+    /// Takes its own version from each db node that has the database's, unless `stored` has one for it: that cannot be removed.
+    pub(crate) fn inherit_versions(&mut self, stored: &Self) {
+        for (name, node) in &mut self.nodes {
+            let is_stored = stored.nodes.get(name).is_some_and(|node| node.postgres_version.is_some());
+            node.postgres_version.take_if(|version| !is_stored && *version == self.postgres_version);
+        }
+    }
+
+    /// Returns the version of a db node if that is older than the database's, and no pin of its own explains it.
+    pub fn holding_version(&self, name: &str) -> Option<&str> {
+        let own = self.nodes.get(name).filter(|node| node.image.is_none())?.postgres_version.as_deref()?;
+        (Version::parse(own)? < Version::parse(&self.postgres_version)?).then_some(own)
+    }
+
+    /// Lists the db nodes that have a version of their own which an earlier layout did not give them.
+    pub(crate) fn versions_since<'a>(&'a self, earlier: &Self) -> Vec<&'a String> {
+        let is_new = |(name, node): &(&String, &NodeLayout)| {
+            let before = earlier.nodes.get(*name).and_then(|node| node.postgres_version.as_ref());
+            node.postgres_version.as_ref().is_some_and(|version| Some(version) != before)
+        };
+        self.nodes.iter().filter(is_new).map(|(name, _)| name).collect()
     }
 
     /// Lists what is another in a later layout: `n1 image: the database's → 17.10@ab12`.

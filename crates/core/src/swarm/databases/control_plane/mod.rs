@@ -18,7 +18,7 @@ pub use layout::{ImageLayout, NodeLayout};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub use spec::DatabaseSpec;
-pub use tasks::{OpenTask, is_open, names_instance, newest_update};
+pub use tasks::{OpenTask, has_last_success, is_open, names_instance, newest_update, task_cause};
 
 use super::entries;
 use crate::reference::tag::Version;
@@ -107,7 +107,6 @@ impl ManagedDatabase {
         let Answers { version, database, tasks, hosts, services } = answers;
         let spec = DatabaseSpec::of(database)?;
         let (layout, exact) = (spec.layout(), spec.clone().with_limits(services));
-        let instances: Vec<Instance> = entries(&database["instances"]).iter().map(Instance::read).collect();
         let offered = |host: &Value| -> BTreeSet<String> {
             let pairs = entries(&host["supported_pgedge_versions"]).iter();
             let pairs = pairs.filter(|pair| pair["spock_version"] == layout.spock_version.as_str());
@@ -115,6 +114,11 @@ impl ManagedDatabase {
         };
         let hosts = entries(&hosts["hosts"]).iter().filter(|host| spec.uses_host(&host["id"]));
         let unreachable = hosts.clone().filter(|host| host["status"]["state"] == "unreachable");
+        let instance = |instance: &Value| {
+            let is_silent = unreachable.clone().any(|host| host["id"] == instance["host_id"]);
+            if is_silent { Instance::read(instance).silenced() } else { Instance::read(instance) }
+        };
+        let instances: Vec<Instance> = entries(&database["instances"]).iter().map(instance).collect();
         let open = entries(&tasks["tasks"]).iter().filter(|task| is_open(&task["status"]));
         Ok(Self {
             at,

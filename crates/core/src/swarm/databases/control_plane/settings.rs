@@ -11,8 +11,8 @@ pub struct ControlPlaneSettings {
     pub ca: Option<String>,
     pub cert: Option<String>,
     pub key: Option<String>,
-    /// Set if edits of pins go through it unless the operator says otherwise.
-    pub is_default: bool,
+    /// Whether edits of pins go through it unless the operator says otherwise; `None` if the configuration does not say.
+    pub is_default: Option<bool>,
     /// The folder with the complete specs, each named after its database.
     pub specs: Option<String>,
 }

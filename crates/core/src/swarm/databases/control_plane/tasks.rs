@@ -29,6 +29,23 @@ pub fn newest_update(tasks: &Value) -> Option<(String, bool)> {
     updates(tasks).next().map(|task| (text(&task["task_id"]), is_open(&task["status"])))
 }
 
+/// True if a page of tasks reaches back far enough: to an update that completed, or to the creation of the database.
+pub fn has_last_success(tasks: &Value) -> bool {
+    updates(tasks).any(|task| task["status"] == "completed")
+        || entries(&tasks["tasks"]).iter().any(|task| task["type"] == "create")
+}
+
+/// Returns the cause in the error of a task, without the chain of steps that passed it on.
+pub fn task_cause(error: &str) -> String {
+    let clauses: Vec<&str> = error.split(": ").map(str::trim).collect();
+    let is_step = |clause: &&str| clause.starts_with("failed to ") || clause.contains("\"http");
+    let first = clauses.iter().rposition(is_step).map_or(0, |last_step| last_step + 1).min(clauses.len() - 1);
+    match clauses[first..].join(": ") {
+        cause if cause == "context deadline exceeded" => "it timed out".to_owned(),
+        cause => cause,
+    }
+}
+
 /// Returns whether an error or a line of a task is about an instance.
 pub fn names_instance(message: &str, instance: &str) -> bool {
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '_';
@@ -50,6 +67,24 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_cause_of_a_failure_is_the_end_of_its_chain() {
+        for (error, cause) in [
+            (
+                "failed to update resource a::b: failed to inspect service: Get \"http://x/y\": context deadline exceeded",
+                "it timed out",
+            ),
+            (
+                "failed to update resource a::b: failed to wait: instance is in error state: start failed",
+                "instance is in error state: start failed",
+            ),
+            ("failed to update resource a::b: failed to start", "failed to start"),
+            ("no primary", "no primary"),
+        ] {
+            assert_eq!(task_cause(error), cause);
+        }
+    }
 
     #[test]
     fn a_failure_counts_until_an_update_completes() {

@@ -13,8 +13,6 @@ use pinnace_core::plan::{DelegatedStep, Direction, GateWait, SpecImage, Step, St
 use pinnace_core::swarm::EditableFields;
 use pinnace_core::swarm::databases::control_plane::Delegation;
 use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
-use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use self::request::RequestEnd;
@@ -49,11 +47,6 @@ fn steps_of(request: &Delegation, run: &ChangeRun) -> Vec<(usize, Step)> {
     let mut steps = run.steps_in(|_| true);
     steps.retain(|(_, step)| step.via() == Some(request));
     steps
-}
-
-fn spec_stays(database: &str) -> Hint {
-    let apply = Command::Apply(format!("database/{database}"), vec![Flag::ViaControlPlane]);
-    "the control plane's spec keeps the new image: " + apply + " corrects that"
 }
 
 async fn forward(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseLost> {
@@ -174,10 +167,6 @@ async fn back(delegated: &DelegatedStep, run: &mut ChangeRun, turn: Turn<'_>) ->
         abandon_after_failure(request, run).await?;
     } else {
         cancel(request, run, turn.at).await?;
-    }
-    let is_told = run.progress.steps.iter().any(|step| step.notes.contains(&spec_stays(&request.database)));
-    if !is_told && !image.keeps_image() {
-        run.note(turn.at, spec_stays(&request.database));
     }
 
     let mut step = turn.step.clone();

@@ -29,6 +29,8 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
     let refused =
         |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
     let (began, mut posts) = (clock.boottime(), 0);
+    // The newest update before the first POST, which cannot be this request's task.
+    let mut earlier = None;
     loop {
         let read = async {
             let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
@@ -54,10 +56,11 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
         let is_announced = run.state_of(first) == StepState::Updating;
         // A request that leaves the layout as it is shows only by its task.
         let is_sent = posts > 0 || task.as_ref().is_some_and(|(_, is_open)| *is_open);
+        let task = task.map(|(id, _)| id);
         let has_landed = layout.means_as(&request.after) && (is_sent || !layout.means_as(&request.before));
         if is_announced
             && has_landed
-            && let Some((task, _)) = task
+            && let Some(task) = task.clone().filter(|_| task != earlier)
         {
             return Ok(RequestEnd::Accepted(Box::new(api), task));
         }
@@ -78,6 +81,9 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
         }
         run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Update, direction: Direction::Forward });
         run.keeper.fresh().await?;
+        if posts == 0 {
+            earlier = task;
+        }
         posts += 1;
         match api.post(request, spec).await {
             Ok(task) => return Ok(RequestEnd::Accepted(Box::new(api), task)),

@@ -8,9 +8,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::plan::{GateWait, ImageStep, SpecImage, Step};
-use pinnace_core::swarm::Service;
-use pinnace_core::swarm::databases::control_plane::{Delegation, INSTANCE, is_open, names_instance};
-use pinnace_core::text::command::Command;
+use pinnace_core::reference::{short, without_digest};
+use pinnace_core::swarm::databases::control_plane::{Delegation, INSTANCE, is_open, names_instance, task_cause};
+use pinnace_core::swarm::{Service, is_postgres};
+use pinnace_core::text::command::{Command, Flag};
+use pinnace_core::text::hint::Hint;
 use pinnace_core::text::masked_lines;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -18,7 +20,7 @@ use tokio::sync::Mutex;
 
 use super::super::image::ImageMemory;
 use super::super::spec_edit::{self, SpecEditor};
-use super::{LOOK, spec_stays};
+use super::LOOK;
 use crate::databases::ControlPlane;
 use crate::docker::ServiceRevision;
 use crate::execute::edited_object::Revision as _;
@@ -92,9 +94,11 @@ impl Task<'_> {
             Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
                 let error = self.api.error(&self.request.database, &self.id).await;
                 let at = error.as_ref().and_then(|error| self.step_in(error)).unwrap_or(self.current);
-                let why = error.map(|error| format!(": {error}")).unwrap_or_default();
-                let why = format!("the control plane's task is {}{why}", clean(status));
-                self.state = TaskState::Failed(at, Problem::new(why, spec_stays(&self.request.database)));
+                let cause = error.map(|error| format!(": {}", task_cause(&error))).unwrap_or_default();
+                let end = if status == "canceled" { "was cancelled" } else { "failed" };
+                let hint = Hint::cause(&run.name_of(at));
+                self.state =
+                    TaskState::Failed(at, Problem::new(format!("the control plane's task {end}{cause}"), hint));
             }
             _ => {}
         }
@@ -134,14 +138,21 @@ impl ServiceWatch<'_> {
                 self.image.to = self.image.from.clone();
                 return Ok(true);
             }
-            let hint = "read its spec (" + Command::Pins(service.name.clone()) + "), or pin the image by its name";
+            let hint = self.name_planned_image(run, service);
             return Err(Problem::new(format!("the control plane's task completed, and the service has {image}"), hint));
         }
         if is_planned {
             run.note(at, "the control plane restarts it");
-        } else if self.request.allows(service) {
-            run.note(at, format!("the control plane restarts it, and chose {image}"));
+        } else if service.image() == without_digest(&self.image.to.image) && self.request.allows(service) {
+            run.note(at, "the control plane restarts it");
             self.image.to = SpecImage::new(service.image());
+        } else if self.request.allows(service) {
+            let why = format!(
+                "the control plane chose {}, but the plan showed {}",
+                short(&image),
+                short(&self.image.to.image)
+            );
+            return Err(Problem::new(why, self.name_planned_image(run, service)));
         } else {
             let hint = "its next task may do that again: the control plane repeats what has failed";
             return Err(Problem::new(
@@ -150,6 +161,20 @@ impl ServiceWatch<'_> {
             ));
         }
         Ok(true)
+    }
+
+    /// Returns the command that pins the planned image, so that the control plane has no choice.
+    fn name_planned_image(&self, run: &ChangeRun, service: &Service) -> Hint {
+        let (plan, image) = (&run.record.plan, &self.image.to.image);
+        let steps = plan.steps.iter().filter(|step| step.image().is_some_and(|own| own.to.image == *image));
+        let members: BTreeSet<&String> = steps.map(|step| &step.member).collect();
+        let mut flags = if is_postgres(service) && self.request.after.nodes.keys().all(|name| members.contains(name)) {
+            vec![Flag::Pin(image.clone())]
+        } else {
+            members.into_iter().map(|member| Flag::Pin(format!("{member}={image}"))).collect()
+        };
+        flags.push(Flag::ViaControlPlane);
+        Command::Apply(plan.group.to_string(), flags) + " deploys the planned image"
     }
 
     async fn judge(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, is_open: bool) -> Option<WatchEnd> {
@@ -162,8 +187,7 @@ impl ServiceWatch<'_> {
             match self.has_arrived(run, watch.turn.at, &service, is_open) {
                 Ok(true) => watch.began = run.now(),
                 Ok(false) => {
-                    let wait = GateWait::Cluster("its turn in the control plane's task".to_owned());
-                    run.show_wait(watch.turn.at, Some(wait), Vec::new());
+                    run.show_wait(watch.turn.at, Some(GateWait::Turn), Vec::new());
                     watch.rest = Some(LOOK);
                     return None;
                 }

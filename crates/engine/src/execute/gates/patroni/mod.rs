@@ -1,6 +1,7 @@
 //! The gate of a member of a Patroni cluster: it clears the way before a step stops the member, and afterwards waits until it
 //! replicates. The rules are in the core; here they are asked again and again, until they allow the step or their time is up.
 
+mod failed_starts;
 mod new_primary;
 mod recovery;
 

@@ -13,6 +13,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::PatroniGate;
+use super::failed_starts::FailedStarts;
 use crate::execute::gates::peers::goes_back;
 use crate::execute::gates::{AGAIN, Ruling, Sight};
 use crate::execute::lease::LeaseLost;
@@ -38,7 +39,10 @@ pub(super) struct Recovery {
     lack: Problem,
     /// The readings in which the leader failed.
     failing_leader: u32,
+    failed_starts: FailedStarts,
     is_over: bool,
+    /// Set if Patroni has said that the member works. The wait is also over if Patroni cannot be asked.
+    has_passed: bool,
 }
 
 impl PatroniGate {
@@ -48,12 +52,18 @@ impl PatroniGate {
         watch: &mut Watch<'_>,
         sight: &Sight<'_>,
     ) -> Result<Ruling, LeaseLost> {
-        let has_started = sight.look.tasks.iter().any(|task| {
+        let started = sight.look.tasks.iter().find(|task| {
             task.desired == TaskState::Running
                 && matches!(task.state, TaskState::Starting | TaskState::Running)
                 && sight.look.is_fresh(task)
         });
-        if watch.turn.step.image().is_none() || !has_started || self.recovery.is_over {
+        let Some(task) = started.filter(|_| watch.turn.step.image().is_some() && !self.recovery.has_passed) else {
+            return Ok(Ruling::Pass);
+        };
+        if let Some(problem) = self.recovery.failed_starts.check(run, watch.turn.at, task).await {
+            return Ok(Ruling::Fail(problem));
+        }
+        if self.recovery.is_over {
             return Ok(Ruling::Pass);
         }
         let now = run.now();
@@ -105,6 +115,7 @@ impl PatroniGate {
                 match cluster.gate(&self.rule.service, self.recovery.mark) {
                     MemberCheck::Waits(lack) => self.recovery.lack = lack,
                     MemberCheck::Passed(proof) => {
+                        self.recovery.has_passed = true;
                         watch.settle = Duration::ZERO;
                         // A terminal shows the failure only after this.
                         let is_back = watch.turn.direction == Direction::Back;

@@ -31,7 +31,7 @@ impl<'a> ChangeView<'a> {
         let cluster = clean(self.model.clusters[self.screen.cluster].title());
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
         let mut choices = Vec::new();
-        for next in outcome.iter().flat_map(|outcome| &outcome.next) {
+        for next in outcome.iter().flat_map(|outcome| outcome.next.iter().chain(&outcome.left_to_do)) {
             match next.command().and_then(|command| hint::binding(command, KeyContext::Change)) {
                 Some((_, Action::Details)) => choices.push(format!("{} for the cause", key(Action::Details))),
                 Some((_, Action::Rollback)) => {
@@ -101,8 +101,12 @@ impl<'a> ChangeView<'a> {
         }
         if state == ChangeState::Done {
             let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
-            let key =
-                self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent).filter(|_| is_managed);
+            let key = self
+                .model
+                .config
+                .keymap
+                .keys_for(KeyContext::Change, Action::MakePermanent)
+                .filter(|_| is_managed && self.seen.may_go_into_spec());
             let way = key.map(|key| format!("; {key} makes this change permanent")).unwrap_or_default();
             for message in self.overwritten() {
                 self.say(StyleRole::Text, &statement(&(clean(message) + &way)), lines);

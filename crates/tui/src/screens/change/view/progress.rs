@@ -3,7 +3,7 @@
 use pinnace_core::change::{
     ChangeAdvance, ChangeState, StepPhase, StepProgress, TaskLine, WHOLE, Wait, replaced_tasks,
 };
-use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState};
+use pinnace_core::plan::{GateWait, Impact, Plan, Step, StepAction, StepState};
 use pinnace_core::swarm::TaskState;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
@@ -128,6 +128,8 @@ fn activity(planned: &Step, step: &StepProgress) -> String {
         return format!("starting on {}", clean(&task.node));
     }
     match step.steps().last() {
+        _ if step.wait == Some(Wait::Gate(GateWait::Turn)) => "waiting".to_owned(),
+        _ if step.wait == Some(Wait::Gate(GateWait::RestOfTask)) => "ready".to_owned(),
         _ if step.wait == Some(Wait::MonitorPeriod) => StepPhase::Settle.label().to_owned(),
         Some((StepPhase::Verify | StepPhase::Check, ..)) | None => "checking".to_owned(),
         Some((phase, ..)) => phase.label_in(Some(planned), step.direction).to_owned(),
@@ -159,8 +161,10 @@ fn status(seen: &ShownChange<'_>, at: usize, planned: &Step) -> StepStatus {
     let (Some(plan), Some(step)) = (seen.plan, seen.progress.steps.get(at)) else {
         return StepStatus { sign: ("?", StyleRole::Unknown), text: Vec::new() };
     };
+    // All images are pulled before the first step begins, which leaves a phase in the later ones.
+    let is_queued = step.wait.is_none() && seen.progress.steps.iter().any(|other| other.state != StepState::Untouched);
     let has_not_begun =
-        step.state == StepState::Untouched && (step.phases.is_empty() || seen.progress.asking.is_some());
+        step.state == StepState::Untouched && (step.phases.is_empty() || seen.progress.asking.is_some() || is_queued);
     if !planned.action.is_active() || (has_not_begun && seen.progress.ended.is_none()) {
         return untouched(plan, planned);
     }

@@ -1,0 +1,101 @@
+//! The log of a task that runs Patroni. Patroni outlives its PostgreSQL, so the reason for a failure is buried in routine lines.
+
+use std::collections::BTreeSet;
+
+use super::fields::Fields;
+use super::level::Level;
+use super::line::{LineReader, Piece};
+use crate::swarm::logs::{LogEntry, StyledText};
+use crate::swarm::postmortem::ServerStarts;
+
+/// Patroni logs this for each attempt to start PostgreSQL.
+const ATTEMPT: &str = "postmaster pid=";
+/// PostgreSQL or Patroni logs one of these when an attempt has failed.
+const FAILURES: [&str; 2] = ["database system is shut down", "postmaster is not running"];
+const SERVING: [&str; 3] = ["- accepting connections", "no action. I am", "promoted self to"];
+/// Warnings and other output that only repeat that PostgreSQL is not there yet.
+const ROUTINE: [&str; 4] =
+    ["Retry got exception", "Postgresql is not running", "- no response", "- rejecting connections"];
+
+pub struct PatroniLog {
+    pub starts: ServerStarts,
+    /// The lines that are not routine, each kind once, with JSON reduced to level and message.
+    pub lines: Vec<LogEntry>,
+}
+
+impl PatroniLog {
+    /// Returns `None` for the log of another program.
+    pub fn read(log: &[&LogEntry]) -> Option<Self> {
+        let has = |entry: &LogEntry, words: &[&str]| words.iter().any(|words| entry.text.as_str().contains(words));
+        log.iter().find(|entry| has(entry, &[ATTEMPT, "Lock owner: ", "no action. I am ("]))?;
+        let served = log.iter().rposition(|entry| has(entry, &SERVING));
+        let since = &log[served.map_or(0, |at| at + 1)..];
+        let count = |words| since.iter().filter(|entry| has(entry, &[words])).count();
+        let (attempts, reported) = (count(ATTEMPT), FAILURES.into_iter().map(count).max().unwrap_or(0));
+        // A PostgreSQL that logs to files fails without a word, and only the next attempt shows it.
+        let failed = reported.clamp(attempts.saturating_sub(1), attempts);
+
+        let unwrapped: Vec<LogEntry> = log.iter().copied().map(unwrapped).collect();
+        let mut kinds = BTreeSet::new();
+        let is_new = |entry: &&LogEntry| kinds.insert(entry.text.as_str().replace(|c: char| c.is_ascii_digit(), ""));
+        let telling = unwrapped.iter().rev().filter(|entry| !has(entry, &ROUTINE) && !is_progress(entry.text.as_str()));
+        let mut lines: Vec<LogEntry> = telling.filter(is_new).cloned().collect();
+        lines.reverse();
+        if lines.is_empty() {
+            lines.extend(unwrapped.last().cloned());
+        }
+        Some(Self { starts: ServerStarts { failed, has_served: served.is_some() }, lines })
+    }
+}
+
+fn unwrapped(entry: &LogEntry) -> LogEntry {
+    let fields = Fields::of(entry.text.as_str());
+    let told = fields.as_ref().and_then(|fields| Some((fields.level()?.1, fields.message()?.lines().next()?)));
+    let text =
+        told.map_or_else(|| entry.text.clone(), |(level, message)| StyledText::read(&format!("{level}: {message}")));
+    LogEntry { text, ..entry.clone() }
+}
+
+/// True for Patroni's INFO lines, and for the indented output of `pg_controldata` that follows one of them.
+fn is_progress(text: &str) -> bool {
+    let Piece::Message(message) = LineReader::default().read(text) else { return false };
+    let is_info = message.level == Some(Level::Low) && message.text.starts_with("INFO");
+    is_info || (text.starts_with("  ") && text.contains(": "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::LogTail;
+    use super::super::tests::entries;
+    use super::*;
+
+    fn read(lines: &[&str]) -> Option<PatroniLog> {
+        PatroniLog::read(&Vec::from_iter(&entries(lines)))
+    }
+
+    #[test]
+    fn only_attempts_that_ended_since_the_server_last_ran_are_failed_starts() {
+        let (start, end) = ("INFO: postmaster pid=7", "ERROR: postmaster is not running");
+        let (slow, up) = ("FATAL:  the database system is starting up", "localhost:5432 - accepting connections");
+        for (lines, failed, has_served) in [
+            (&[start, slow, slow, slow, slow][..], 0, false),
+            (&[start, end, start, end, start, end], 3, false),
+            (&[start, start, start], 2, false),
+            (&[start, end, start, end, start, up], 0, true),
+            (&[start, up, "LOG:  database system is shut down", start], 1, true),
+        ] {
+            assert_eq!(read(lines).unwrap().starts, ServerStarts { failed, has_served }, "{lines:?}");
+        }
+        assert!(read(&["LOG:  database system is shut down"]).is_none());
+    }
+
+    #[test]
+    fn the_fatal_line_of_a_real_instance_is_its_error() {
+        let captured = include_str!("../../../../../tests/captures/pgedge/nostart.log");
+        let log = read(&captured.lines().collect::<Vec<_>>()).unwrap();
+        let lines: Vec<&str> = log.lines.iter().map(|entry| entry.text.as_str()).collect();
+        assert_eq!((log.starts.failed, lines.len()), (2, 2), "{lines:#?}");
+        let words = LogTail::read(lines, &[], &[]).last_words().unwrap();
+        assert!(words.text.contains("FATAL: could not load library"), "{}", words.text);
+    }
+}

@@ -1,0 +1,56 @@
+//! What is known of the image of a database member. Its task stays up as long as Patroni does, even without a working PostgreSQL.
+
+use super::Clues;
+use crate::history::past::Past;
+use crate::journal::ServiceChange;
+use crate::plan::StepState;
+use crate::reference::same;
+use crate::swarm::{Service, is_postgres};
+use crate::timeline::limits::{NEW_REVISION, UNATTENDED};
+use crate::timeline::{Clue, Sign};
+use crate::world::World;
+
+/// True if a member has not started, or does not replicate, and nothing shows that it has worked since its image changed.
+pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
+    let Past { world, service, .. } = *past;
+    let Some(member) = world.membership(service) else { return false };
+    let is_new = past.deploys.first().is_some_and(|deploy| {
+        let was_checked = deploy.change.as_ref().is_some_and(|change| change.state == StepState::Done);
+        let is_recent = world.heard.is_some_and(|now| now.since(deploy.at) <= NEW_REVISION);
+        deploy.images().is_some() && is_recent && !was_checked && !past.has_gone_back()
+    });
+    let has_never_started = world.postmortem(&service.id).is_some_and(|(found, _)| {
+        let is_current =
+            world.tasks(&service.id).iter().any(|task| task.id == found.task && service.is_revision_of(task));
+        is_current && found.starts.failed > 0 && !found.starts.has_served
+    });
+    is_new && (member.is_about_replication || (member.is_down && has_never_started))
+}
+
+/// True if pgEdge's control plane deployed another build than a step had planned. The planned one has then not been tried.
+pub(super) fn got_other_build(world: &World, service: &Service, change: &ServiceChange<'_>) -> bool {
+    let (from, to) = (&change.image.from.image, &change.image.to.image);
+    let since = || world.tasks(&service.id).iter().filter(|task| task.created >= change.began());
+    change.step.via().is_some()
+        && since().any(|task| !same(from, &task.image))
+        && !since().any(|task| same(to, &task.image))
+}
+
+impl Clues<'_> {
+    /// Discounts the time for which the tasks of a pgEdge instance were up, unless it is longer than any outage would last.
+    pub(super) fn doubt_health_check(&mut self) {
+        let Past { world, service, .. } = *self.past;
+        let is_current = same(self.image, service.image());
+        if is_current && fails_since_new_image(self.past) {
+            self.found = vec![Clue::failed_change(world.heard)];
+            return;
+        }
+        let may_work = is_current
+            && world.membership(service).is_none_or(|member| member.trouble.is_none() && !member.is_starting);
+        for clue in self.found.iter_mut().filter(|_| is_postgres(service) && !may_work) {
+            if let Sign::Lasted { uptime, is_proven } = &mut clue.sign {
+                *is_proven &= *uptime >= UNATTENDED;
+            }
+        }
+    }
+}
