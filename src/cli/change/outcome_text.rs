@@ -57,11 +57,11 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     }
 }
 
-/// Repeats what the plan of a database's rollback said about the spec, which would bring the bad image back.
+/// Repeats what the plan of a direct change said about the database spec, which would bring the other image back.
 fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
     let plan = &result.plan;
     let finding = plan.findings.iter().find(|finding| finding.is(Code::WillBeOverwritten))?;
-    (plan.is_rollback() && plan.group.kind == GroupKind::Database)
+    (plan.group.kind == GroupKind::Database)
         .then(|| Hint::from(format!("{}; ", finding.message)) + finding.hint.clone())
 }
 

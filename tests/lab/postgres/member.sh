@@ -2,6 +2,13 @@
 # Patroni, with its default timings unless LOOP_WAIT is set. The REST address is the task's IP address: Patroni
 # caches names for 600 s, and with dnsrr each new task has another address.
 set -eu
+programs=$(echo /usr/lib/postgresql/*/bin)
+if [ -e /slow/postgres ]; then
+    mkdir -p /tmp/bin
+    ln -sf "$programs"/* /tmp/bin
+    ln -sf /slow/postgres /tmp/bin
+    programs=/tmp/bin
+fi
 cat >/tmp/patroni.yml <<YML
 scope: $SCOPE
 name: $NAME
@@ -20,8 +27,7 @@ postgresql:
   listen: 0.0.0.0:5432
   connect_address: $NAME:5432
   data_dir: /var/lib/postgresql/data/pgdata
-  bin_dir: $(echo /usr/lib/postgresql/*/bin)
-  $([ ! -e /slow/postgres ] || echo "bin_name: {postgres: /slow/postgres}")
+  bin_dir: $programs
   pgpass: /tmp/pgpass
   parameters: {unix_socket_directories: /tmp}
   basebackup: {checkpoint: fast}

@@ -62,9 +62,14 @@ pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<Requested
     };
     // The last healthy image comes first: a failing pin must not decide what replaces it.
     let healthy = || last_healthy(world, service).and_then(|image| of_tag(&image));
-    let running = || healthy().or_else(of_spec).or_else(|| of_tag(service.image()));
-    let running = if doc.postgres_version.is_some() && doc.spock_version.is_some() { None } else { running() };
-    let postgres = doc.postgres_version.clone().or_else(|| Some(running.clone()?.postgres))?;
+    let running = healthy().or_else(of_spec).or_else(|| of_tag(service.image()));
+    // Only a pin of `manifest` asks for an older version. Clearing a pin never does.
+    let is_pinned = doc.effective(&GroupKey::of(service), service).is_some();
+    let is_older = |version: &String| {
+        running.as_ref().is_some_and(|running| Version::parse(version) < Version::parse(&running.postgres))
+    };
+    let stated = doc.postgres_version.clone().filter(|version| is_pinned || !is_older(version));
+    let postgres = stated.or_else(|| Some(running.clone()?.postgres))?;
     let spock = doc.spock_version.clone().or_else(|| Some(running?.spock))?;
     Some(RequestedVersions { postgres, spock })
 }

@@ -39,7 +39,7 @@ pub(super) fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fa
 
     direct.wants.append(&mut delegated.wants);
     let obstacle = refusal.filter(|_| first_error(&direct).is_none());
-    let obstacle = obstacle.map(|why| format!("the control plane cannot make this change: {why}"));
+    let obstacle = obstacle.map(|why| format!("this change cannot go into the database spec: {why}"));
     if let Some(obstacle) = &obstacle {
         for finding in direct.plan.findings.iter_mut().filter(|finding| finding.is(Code::WillBeOverwritten)) {
             (finding.hint, finding.shared_hint) =

@@ -31,8 +31,8 @@ pub struct Postmortem {
 pub struct ServerStarts {
     /// The attempts that have failed since PostgreSQL last ran.
     pub failed: usize,
-    /// Set if PostgreSQL has run in this task.
-    pub has_served: bool,
+    /// Set if PostgreSQL has run in this task, or if the beginning of the log was not read.
+    pub may_have_served: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]

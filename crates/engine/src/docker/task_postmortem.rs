@@ -148,10 +148,12 @@ fn add_log(
     let patroni = PatroniLog::read(&own);
     let own = patroni.as_ref().map_or(own, |patroni| patroni.lines.iter().collect());
     found.starts = patroni.as_ref().map(|patroni| patroni.starts).unwrap_or_default();
+    let is_cut = log.len() >= asked as usize;
+    found.starts.may_have_served |= is_cut;
     let (variables, command) = to_mask(spec);
     let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), &variables, &command);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
     found.first_error = wants_first_error.then(|| tail.first_error()).flatten();
-    Ok(log.len() >= asked as usize && (wants_first_error || tail.is_mostly_trace() || found.starts.failed > 0))
+    Ok(is_cut && (wants_first_error || tail.is_mostly_trace() || found.starts.failed > 0))
 }

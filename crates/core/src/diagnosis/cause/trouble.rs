@@ -106,6 +106,11 @@ impl<'a> Trouble<'a> {
             && self.world.membership(self.service).is_some_and(|member| member.is_down || member.is_about_replication)
     }
 
+    /// True if the log of its task shows failed starts of PostgreSQL, and no successful one.
+    pub(crate) fn has_never_started(&self) -> bool {
+        self.postmortem().is_some_and(|found| found.starts.failed > 0 && !found.starts.may_have_served)
+    }
+
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down, else
     /// the one in which Patroni tries to start PostgreSQL.
     pub(crate) fn witness(&self) -> Option<&'a Task> {
@@ -118,7 +123,9 @@ impl<'a> Trouble<'a> {
         let tasks = self.world.tasks(&self.service.id).iter();
         let stuck = tasks.filter(|task| matches!(task.state, TaskState::Starting | TaskState::Complete));
         let without_server = || {
-            self.world.membership(self.service).filter(|member| member.is_down)?;
+            // Behind a silent server of the control plane, only the replication shows that PostgreSQL is down.
+            let member = self.world.membership(self.service)?;
+            (member.is_down || (member.is_about_replication && member.role == "unknown")).then_some(())?;
             self.world.running_tasks(&self.service.id).max_by_key(|task| task.created)
         };
         let found = newest.or_else(|| stuck.max_by_key(|task| task.created)).or_else(without_server);

@@ -310,7 +310,7 @@ impl Trouble<'_> {
                 Some(Link::NamedEdit) => "The error points to what it changed.",
                 Some(Link::Defect) => "Every task of that revision runs into such an error.",
                 Some(Link::ExplainsEngineError) => "The new image runs out of memory.",
-                _ if self.is_broken_member() && self.witness().is_some() => "PostgreSQL has not started since then.",
+                _ if self.is_broken_member() && self.has_never_started() => "PostgreSQL has not started since then.",
                 _ if self.is_broken_member() => "Replication has not been seen to work since then.",
                 _ if self.crash_times().any(|time| time >= FIRST_FAILURE) => {
                     "Since then, each task has ended after a while."

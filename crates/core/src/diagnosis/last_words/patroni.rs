@@ -44,7 +44,7 @@ impl PatroniLog {
         if lines.is_empty() {
             lines.extend(unwrapped.last().cloned());
         }
-        Some(Self { starts: ServerStarts { failed, has_served: served.is_some() }, lines })
+        Some(Self { starts: ServerStarts { failed, may_have_served: served.is_some() }, lines })
     }
 }
 
@@ -56,9 +56,9 @@ fn unwrapped(entry: &LogEntry) -> LogEntry {
     LogEntry { text, ..entry.clone() }
 }
 
-/// True for Patroni's INFO lines, and for the indented output of `pg_controldata` that follows one of them.
+/// True for Patroni's INFO lines, and for the output of `pg_controldata` that follows one of them, down to its empty line.
 fn is_progress(text: &str) -> bool {
-    let Piece::Message(message) = LineReader::default().read(text) else { return false };
+    let Piece::Message(message) = LineReader::default().read(text) else { return text.trim().is_empty() };
     let is_info = message.level == Some(Level::Low) && message.text.starts_with("INFO");
     is_info || (text.starts_with("  ") && text.contains(": "))
 }
@@ -77,14 +77,14 @@ mod tests {
     fn only_attempts_that_ended_since_the_server_last_ran_are_failed_starts() {
         let (start, end) = ("INFO: postmaster pid=7", "ERROR: postmaster is not running");
         let (slow, up) = ("FATAL:  the database system is starting up", "localhost:5432 - accepting connections");
-        for (lines, failed, has_served) in [
+        for (lines, failed, may_have_served) in [
             (&[start, slow, slow, slow, slow][..], 0, false),
             (&[start, end, start, end, start, end], 3, false),
             (&[start, start, start], 2, false),
             (&[start, end, start, end, start, up], 0, true),
             (&[start, up, "LOG:  database system is shut down", start], 1, true),
         ] {
-            assert_eq!(read(lines).unwrap().starts, ServerStarts { failed, has_served }, "{lines:?}");
+            assert_eq!(read(lines).unwrap().starts, ServerStarts { failed, may_have_served }, "{lines:?}");
         }
         assert!(read(&["LOG:  database system is shut down"]).is_none());
     }

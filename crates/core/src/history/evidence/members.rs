@@ -6,7 +6,7 @@ use crate::journal::ServiceChange;
 use crate::plan::StepState;
 use crate::reference::same;
 use crate::swarm::{Service, is_postgres};
-use crate::timeline::limits::{NEW_REVISION, UNATTENDED};
+use crate::timeline::limits::UNATTENDED;
 use crate::timeline::{Clue, Sign};
 use crate::world::World;
 
@@ -14,17 +14,18 @@ use crate::world::World;
 pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
     let Some(member) = world.membership(service) else { return false };
-    let is_new = past.deploys.first().is_some_and(|deploy| {
-        let was_checked = deploy.change.as_ref().is_some_and(|change| change.state == StepState::Done);
-        let is_recent = world.heard.is_some_and(|now| now.since(deploy.at) <= NEW_REVISION);
-        deploy.images().is_some() && is_recent && !was_checked && !past.has_gone_back()
-    });
+    let Some(deploy) = past.deploys.first().filter(|deploy| deploy.images().is_some()) else { return false };
+    if past.has_gone_back() || deploy.change.as_ref().is_some_and(|change| change.state == StepState::Done) {
+        return false;
+    }
+
     let has_never_started = world.postmortem(&service.id).is_some_and(|(found, _)| {
-        let is_current =
-            world.tasks(&service.id).iter().any(|task| task.id == found.task && service.is_revision_of(task));
-        is_current && found.starts.failed > 0 && !found.starts.has_served
+        let is_only_task = deploy.tasks().map(|task| &task.id).eq([&found.task]);
+        is_only_task && found.starts.failed > 0 && !found.starts.may_have_served
     });
-    is_new && (member.is_about_replication || (member.is_down && has_never_started))
+    // Nothing records when a subscription went down, but nobody leaves one down for long.
+    let is_recent = world.heard.is_some_and(|now| now.since(deploy.at) < UNATTENDED);
+    (member.is_down && has_never_started) || (member.is_about_replication && is_recent)
 }
 
 /// True if pgEdge's control plane deployed another build than a step had planned. The planned one has then not been tried.

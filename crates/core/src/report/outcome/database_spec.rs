@@ -23,10 +23,11 @@ impl EndedChange<'_> {
 
         let requests: Vec<_> = posted().filter_map(|(_, step)| step.via()).collect();
         let Some((first, last)) = requests.first().zip(requests.last()) else { return Vec::new() };
-        let db_nodes = last.after.versions_since(&first.before);
+        // `/upgrade` removes the versions that equal the database's.
+        let db_nodes = if last.upgrade.is_some() { Vec::new() } else { last.after.versions_since(&first.before) };
         let names = join_names(&db_nodes, NAMED);
         let hint = format!(
-            "the database spec now has a `postgres_version` for {names}, which cannot be removed: \
+            "the database spec has a `postgres_version` for {names}, and keeps it even if you omit it: \
              raise it together with the database's, or an upgrade skips {names}"
         );
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))

@@ -44,6 +44,18 @@ async fn a_new_image_is_blamed_for_a_server_that_has_not_started_or_replicated()
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_image_is_not_blamed_if_it_may_have_worked_in_between() {
+    // A log of five hours is too long to be read from its beginning.
+    for (tag, seconds) in [(NO_SERVER, 5 * 3600), (NO_REPLICATION, 4000)] {
+        let operator = operator("v0.10.0", "");
+        deploy_directly(&operator, INSTANCES[2], tag);
+        pass(seconds).await;
+        let why = operator.run(&["why", INSTANCES[2]]).await.exit(1);
+        assert!(!why.has("likely: its own deploy") && why.has(FATAL) == (tag == NO_SERVER), "{why:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_db_node_gets_its_primary_back_before_any_replica() {
     let operator = operator("v0.10.0", "");
     pass(4000).await;
@@ -68,4 +80,8 @@ async fn the_other_db_nodes_report_on_one_whose_server_is_silent() {
     let status = operator.run(&["status", "shop"]).await.exit(1);
     says(&status, "replication to n1 is down");
     assert!(!operator.run(&["status", "shop", "--json"]).await.has("--via control-plane"), "{status:?}");
+
+    deploy_directly(&operator, INSTANCES[2], NO_SERVER);
+    pass(120).await;
+    says(&operator.run(&["why", INSTANCES[2]]).await.exit(1), FATAL);
 }

@@ -40,6 +40,20 @@ async fn no_edit_returns_to_the_build_that_the_control_plane_remembers() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_spec_without_the_pin_does_not_downgrade_by_either_way() {
+    for way in ["direct", "control-plane"] {
+        let operator = operator("v0.10.0", "");
+        let file = operator.home().join("spec.json");
+        std::fs::write(&file, spec(&operator).to_string()).unwrap();
+        let said = operator.run(&["apply", "shop", &format!("--pin=n2={}", image(NEW)), "--ack"]).await.exit(0);
+        assert!(last_lines(&said).iter().any(|line| line.contains("makes it last")), "{said:?}");
+        let said =
+            operator.run(&["apply", "shop", "--pins", file.to_str().unwrap(), "--via", way, "--ack"]).await.exit(0);
+        assert_eq!(runs(&operator), [OLD, OLD, NEW], "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn another_build_than_the_planned_one_stops_at_the_first_db_node() {
     let other = "17.10-spock5.0.8-standard-1";
     let operator = operator("v0.10.0", &format!("[[image]]\nref = '{}'\n", image(other)));
@@ -102,7 +116,7 @@ async fn a_lost_request_is_sent_again_although_an_earlier_task_had_the_same_spec
 async fn no_plan_advises_a_way_that_would_be_refused() {
     let operator = operator("v0.10.0", MCP);
     let said = operator.run(&["plan", "shop", "--pin", &image(OWN)]).await;
-    assert!(said.has("the control plane cannot make this change") && !said.has("makes it last"), "{said:?}");
+    assert!(said.has("this change cannot go into the database spec") && !said.has("makes it last"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -142,7 +142,7 @@ async fn a_pin_is_direct_on_request_or_if_the_control_plane_would_refuse_it() {
         desk.wait("the plan", 30, |text| text.contains("innace updates the services") && text.contains("a apply"))
             .await;
         assert_eq!(desk.text().contains(" V "), !is_refused, "{}", desk.text());
-        assert_eq!(desk.text().contains("control plane cannot make"), is_refused, "{}", desk.text());
+        assert_eq!(desk.text().contains("change cannot go into"), is_refused, "{}", desk.text());
         desk.press("a");
         desk.wait("the end", 400, |text| text.contains("Done.")).await;
         assert!(posts(&operator).is_empty());

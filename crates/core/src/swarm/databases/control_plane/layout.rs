@@ -99,13 +99,14 @@ impl ImageLayout {
         (Version::parse(own)? < Version::parse(&self.postgres_version)?).then_some(own)
     }
 
-    /// Lists the db nodes that have a version of their own which an earlier layout did not give them.
+    /// Lists the db nodes that have a version of their own, if that or the database's is another than in an earlier layout.
     pub(crate) fn versions_since<'a>(&'a self, earlier: &Self) -> Vec<&'a String> {
-        let is_new = |(name, node): &(&String, &NodeLayout)| {
+        let is_upgraded = self.postgres_version != earlier.postgres_version;
+        let is_news = |(name, node): &(&String, &NodeLayout)| {
             let before = earlier.nodes.get(*name).and_then(|node| node.postgres_version.as_ref());
-            node.postgres_version.as_ref().is_some_and(|version| Some(version) != before)
+            node.postgres_version.as_ref().is_some_and(|version| is_upgraded || Some(version) != before)
         };
-        self.nodes.iter().filter(is_new).map(|(name, _)| name).collect()
+        self.nodes.iter().filter(is_news).map(|(name, _)| name).collect()
     }
 
     /// Lists what is another in a later layout: `n1 image: the database's → 17.10@ab12`.
