@@ -522,7 +522,7 @@ codes! {
         "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";
     SpockReplication = "spock-replication", "warning; info in a rollback, in a repair, and if it is only not checked":
         "Writes of a db node of pgEdge do not reach another one, or that cannot be checked. A change waits only for the subscriptions that worked before it.";
-        "replication from n1 to n2 is down already, and the change will not wait for it";
+        "replication from n1 to n2 is down already, and the change does not wait for it";
         "Repair it first: while a db node restarts, the others lack its writes.";
         "pgEdge's control plane, its API";
     ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":

@@ -7,6 +7,7 @@
 mod attribution;
 mod chain;
 mod complaint;
+mod failed_start;
 mod logged_errors;
 mod prepare;
 mod queries;
@@ -71,17 +72,16 @@ pub(super) fn diagnose<'a>(
         let remedy = rejected.next.clone().map(Remedy::Other);
         return Some((rejected, Attribution::advising(remedy)));
     }
-    let trouble = trouble?;
+    let Some(trouble) = trouble else {
+        return Some((failed_start::diagnose(world, service)?, Attribution::default()));
+    };
     let mut diagnosis = Diagnosis { is_wrong, symptom: symptom::of_trouble(&trouble), victims, ..Diagnosis::default() };
     // A hold is its own reason, and without tasks nothing is known yet.
     if trouble.health.state == HealthState::HeldLong || !world.knows_history(&service.id) {
         return Some((diagnosis, Attribution::default()));
     }
     if let Some(words) = trouble.last_words() {
-        diagnosis.last_words = Some(words.text.clone());
-        diagnosis.excerpt.clone_from(&words.excerpt);
-        diagnosis.main_line = words.main;
-        diagnosis.quotes_error = words.topic != Topic::NoError;
+        quote(&mut diagnosis, words);
     } else if let Some(Err(why)) = trouble.postmortem().map(|found| &found.last_words) {
         diagnosis.no_last_words = Some(format!("cannot be read: {why}"));
     }
@@ -114,6 +114,13 @@ pub(super) fn diagnose<'a>(
     }
     diagnosis.suspects = worded.into_iter().map(|worded| worded.suspect).collect();
     Some((diagnosis, attribution))
+}
+
+fn quote(diagnosis: &mut Diagnosis, words: &LastWords) {
+    diagnosis.last_words = Some(words.text.clone());
+    diagnosis.excerpt.clone_from(&words.excerpt);
+    diagnosis.main_line = words.main;
+    diagnosis.quotes_error = words.topic != Topic::NoError;
 }
 
 /// Corrects the remedy for a member of a database. Its tasks may run while its server does not, so no failure points to a deploy.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::chain::Chain;
+use super::failed_start;
 use super::trouble::Trouble;
 use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
 use crate::history::rebuilt::unread_builds;
@@ -55,7 +56,10 @@ fn open<'a>(
         if !seen.insert(&service.id) {
             continue;
         }
-        let Some(trouble) = Trouble::of(world, service) else { continue };
+        let Some(trouble) = Trouble::of(world, service) else {
+            wants.extend(failed_start::query(world, service));
+            continue;
+        };
         left -= 1;
         // They may have the only revision to go back to.
         wants.extend(world.release_query(&GroupKey::of(service)));

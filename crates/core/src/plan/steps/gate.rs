@@ -124,7 +124,11 @@ impl Step {
     }
 
     pub fn awaits_replication(&self) -> bool {
-        self.gates.iter().any(|gate| matches!(gate, PlannedGate::Replication(_)))
+        self.replication_rule().is_some()
+    }
+
+    pub(crate) fn replication_rule(&self) -> Option<&ReplicationRule> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Replication(rule) = gate { Some(rule) } else { None })
     }
 
     /// Returns the members with the label `pinnace.ready` that it stops.

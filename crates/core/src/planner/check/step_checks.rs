@@ -11,12 +11,12 @@ use crate::history::{last_deploy_of, redone};
 use crate::image::registry::{FactQuery, Facts};
 use crate::pins;
 use crate::plan::{Goal, ImageStep, PaceMeans, PlanKind, Step, StepAction, UpdateOrderOption, has_start_first};
-use crate::planner::{Draft, Inputs, about};
+use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::digest_of;
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 use crate::text::command::{Command, Flag};
-use crate::text::quoted;
+use crate::text::{Hint, join_names, quoted};
 use crate::timeline::{JobState, Workload};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
@@ -183,7 +183,13 @@ fn overwritten(
     };
     let hint = match input.goal {
         Goal::Pins { .. } => Flag::ViaControlPlane + " makes it last",
-        _ => "afterwards, " + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last",
+        _ => {
+            let when = match &managed.unreachable[..] {
+                [] => "afterwards, ".to_owned(),
+                hosts => format!("once its server on {} is back, ", join_names(hosts, NAMED)),
+            };
+            Hint::from(when) + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last"
+        }
     };
     let message = format!("the control plane's next task {undoes} this change");
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))

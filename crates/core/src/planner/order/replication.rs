@@ -70,7 +70,7 @@ fn describe(input: &Inputs<'_>, managed: Option<&ManagedDatabase>, restarted: &B
         return Some(info("the replication between its db nodes is not checked: no control plane answers".to_owned()));
     };
     let Some(down) = managed.describe_down() else { return managed.describe_unchecked().map(info) };
-    let message = format!("{down} already, and the change will not wait for it");
+    let message = format!("{down} already, and the change does not wait for it");
     let is_repair = input.is_rollback() || !restarted.iter().any(|db_node| managed.takes_writes(db_node));
     Some(if is_repair {
         info(message)

@@ -1,13 +1,24 @@
-//! What a change through pgEdge's control plane leaves in the database spec.
+//! What the last lines of a change say about a pgEdge database: what stays in its spec, and what was not checked.
+
+use std::collections::BTreeSet;
 
 use super::{EndedChange, NAMED, Verdict};
+use crate::finding::Code;
 use crate::plan::StepState;
+use crate::reference::ImageRef;
+use crate::reference::tag::PgEdgeTag;
 use crate::text::command::{Command, Flag};
 use crate::text::{Hint, join_names};
 
 impl EndedChange<'_> {
+    pub(super) fn database_reminders(&self, verdict: Verdict) -> Vec<Hint> {
+        let unchecked = self.plan.findings.iter().filter(|finding| finding.is(Code::SpockReplication));
+        let unchecked = unchecked.filter(|_| verdict == Verdict::Done).map(|finding| finding.message.clone().into());
+        unchecked.chain(self.left_in_spec(verdict)).collect()
+    }
+
     /// Lists what the operator or the database's owner still has to do about the spec.
-    pub(super) fn left_in_spec(&self, verdict: Verdict) -> Vec<Hint> {
+    fn left_in_spec(&self, verdict: Verdict) -> Vec<Hint> {
         let was_posted =
             |at: usize| self.progress.state(at) != StepState::Untouched && !self.progress.steps[at].is_refused;
         let posted = || self.plan.active().filter(|(at, step)| step.via().is_some() && was_posted(*at));
@@ -22,14 +33,35 @@ impl EndedChange<'_> {
         }
 
         let requests: Vec<_> = posted().filter_map(|(_, step)| step.via()).collect();
-        let Some((first, last)) = requests.first().zip(requests.last()) else { return Vec::new() };
-        // `/upgrade` removes the versions that equal the database's.
-        let db_nodes = if last.upgrade.is_some() { Vec::new() } else { last.after.versions_since(&first.before) };
+        let db_nodes = match requests.first().zip(requests.last()) {
+            // `/upgrade` removes the versions that equal the database's.
+            Some((_, last)) if last.upgrade.is_some() => Vec::new(),
+            Some((first, last)) => last.after.versions_since(&first.before),
+            None => self.upgraded_alone(),
+        };
         let names = join_names(&db_nodes, NAMED);
         let hint = format!(
             "the database spec has a `postgres_version` for {names}, and keeps it even if you omit it: \
              raise it together with the database's, or an upgrade skips {names}"
         );
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))
+    }
+
+    /// Lists the db nodes that a direct change took to another version of PostgreSQL than the rest. The control plane writes the
+    /// versions that run into the spec.
+    fn upgraded_alone(&self) -> Vec<&String> {
+        let version = |image: &str| Some(PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)?.postgres);
+        let mut upgraded = BTreeSet::new();
+        let mut db_nodes = Vec::new();
+        for (at, step) in self.plan.active() {
+            let Some((image, rule)) = step.image().zip(step.replication_rule()) else { continue };
+            db_nodes.extend(rule.subscriptions.iter().map(|subscription| &subscription.from));
+            let (from, to) = (version(&image.from.image), version(&image.to.image));
+            if self.progress.state(at) == StepState::Done && !self.plan.goes_back() && to.is_some() && from != to {
+                upgraded.insert(&step.member);
+            }
+        }
+        let is_whole_database = db_nodes.iter().all(|name| upgraded.contains(name));
+        if is_whole_database { Vec::new() } else { upgraded.into_iter().collect() }
     }
 }

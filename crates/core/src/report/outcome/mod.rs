@@ -145,7 +145,7 @@ impl EndedChange<'_> {
             Verdict::Failed => self.describe_failure(),
             Verdict::Partial => self.describe_partial(naming),
         };
-        Outcome { verdict, headline, next: self.next(verdict), left_to_do: self.left_in_spec(verdict) }
+        Outcome { verdict, headline, next: self.next(verdict), left_to_do: self.database_reminders(verdict) }
     }
 
     fn verdict(&self) -> Verdict {

@@ -25,6 +25,8 @@ pub struct ControlPlane {
     pub spec: BTreeMap<String, Value>,
     /// The hosts whose server is down, by their ids.
     pub unreachable: Vec<String>,
+    /// Set if a cancelled task ends as `failed`, because the error of its interrupted step arrives first.
+    pub cancelling_fails: bool,
     #[serde(skip)]
     pub databases: BTreeMap<String, Database>,
 }
@@ -185,6 +187,10 @@ impl World {
             }
         }
         if database.spec != before {
+            let mut versions = super::list(&database.spec["nodes"]).iter().map(|node| of_node(&database.spec, node).1);
+            if let Some(version) = versions.next().filter(|first| versions.all(|other| other == *first)) {
+                database.spec["postgres_version"] = version.to_owned().into();
+            }
             inherit_versions(&mut database.spec);
         }
     }

@@ -234,6 +234,10 @@ impl World {
         let Some(mut task) = self.database(id).and_then(|database| database.tasks.last().cloned()) else { return };
         if task.status == "canceling" && self.now >= task.since + CANCELLING {
             task.status = "canceled";
+            if self.control_plane.as_ref().is_some_and(|plane| plane.cancelling_fails) {
+                task.status = "failed";
+                task.error = Some("failed to apply plans: context canceled".to_owned());
+            }
         }
         while task.status == "running" && self.advance_task(id, &mut task) {}
         let is_open = matches!(task.status, "running" | "canceling");

@@ -18,6 +18,9 @@ async fn a_server_that_cannot_start_is_rolled_back_at_its_third_attempt() {
         assert!(said.took.as_secs() < seconds && runs(&operator) == [OLD; 3], "{said:?}");
         assert!(!said.has("levelname") && !said.has("Retry got exception"), "{said:?}");
         insta::assert_snapshot!(format!("cannot_start_{way}"), format!("{}{}", said.out, said.err));
+        assert!(last_lines(&said).iter().any(|line| line.contains(FATAL)), "{said:?}");
+        pass(60).await;
+        says(&operator.run(&["why", INSTANCES[2]]).await.exit(0), FATAL);
     }
 }
 
@@ -73,6 +76,10 @@ async fn the_other_db_nodes_report_on_one_whose_server_is_silent() {
     silence(&operator, Some("host-2"));
     let said = operator.run(&["apply", "shop", &format!("--pin=n2={}", image(OWN)), "--ack"]).await.exit(0);
     assert!(said.has("n2-a: replication to n2 is not checked") && !said.has("the db nodes replicate"), "{said:?}");
+    assert!(last_lines(&said).iter().any(|line| line.contains("replication to n2 is not checked")), "{said:?}");
+    says(&operator.run(&["status", "shop"]).await, "does not hear from its host");
+    edit_spec(&operator, |spec| spec["orchestrator_opts"] = json!({ "swarm": { "image": image(OWN) } }));
+    says(&operator.run(&["rollback", "shop", "--dry-run"]).await, "once its server on host-2 is back");
 
     edit_spec(&operator, |spec| spec["orchestrator_opts"] = json!({ "swarm": { "image": image(OLD) } }));
     deploy_directly(&operator, INSTANCES[2], NO_REPLICATION);
@@ -84,4 +91,14 @@ async fn the_other_db_nodes_report_on_one_whose_server_is_silent() {
     deploy_directly(&operator, INSTANCES[2], NO_SERVER);
     pass(120).await;
     says(&operator.run(&["why", INSTANCES[2]]).await.exit(1), FATAL);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_spec_can_be_corrected_after_a_cancelled_task_has_ended_as_failed() {
+    let operator = operator("v0.10.0", "");
+    operator.wire.swarm.sim.with(|world| world.control_plane.as_mut().unwrap().cancelling_fails = true);
+    apply(&operator, &[&format!("--pin=n2={}", image(BAD))]).await.exit(1);
+    pass(60).await;
+    let said = apply(&operator, &[]).await.exit(0);
+    assert!(runs(&operator) == [OLD; 3] && state(&operator) == "available", "{said:?}");
 }

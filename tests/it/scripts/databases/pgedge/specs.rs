@@ -139,3 +139,14 @@ async fn the_plan_in_a_log_mentions_the_outage_each_time() {
         says(&apply(&operator, &["--pin", &image(tag)]).await.exit(0), "has no replica, and is down meanwhile");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_direct_upgrade_names_the_db_nodes_that_get_a_version_of_their_own() {
+    for (pin, kept) in [(format!("n2={}", image(NEW)), &["n2 17.10"][..]), (image(NEW), &[])] {
+        let operator = operator("v0.10.0", "");
+        let said = operator.run(&["apply", "shop", "--pin", &pin, "--ack"]).await.exit(0);
+        operator.run(&["status", "shop"]).await;
+        assert_eq!(own_versions(&operator), kept);
+        assert_eq!(said.err.contains("`postgres_version` for n2,"), !kept.is_empty(), "{said:?}");
+    }
+}

@@ -97,6 +97,7 @@ impl Instance {
         let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
         match &self.error {
             Some(error) => error.clone(),
+            None if !self.is_known() => "the control plane does not hear from its host".to_owned(),
             None if known.is_empty() => "it reports no state".to_owned(),
             None => known.join(", "),
         }

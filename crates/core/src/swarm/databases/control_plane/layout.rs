@@ -113,7 +113,7 @@ impl ImageLayout {
     pub(crate) fn differences(&self, after: &Self) -> Vec<String> {
         let changed = self.words().into_iter().zip(after.words()).filter(|(old, new)| old != new);
         let short = |value: &str| if value.contains('/') { image_at(value) } else { value.to_owned() };
-        changed.map(|((what, old), (_, new))| clean(&format!("{what} {} → {}", short(old), short(new)))).collect()
+        changed.map(|((what, old), (_, new))| clean(&format!("{what}: {} → {}", short(old), short(new)))).collect()
     }
 
     fn words(&self) -> Vec<(String, &str)> {
