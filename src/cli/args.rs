@@ -19,7 +19,7 @@ use pinnace_core::text::duration::parse_seconds;
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted_path;
-pub use refresh::{RefreshArgs, UpdateLevel};
+pub use refresh::{PruneArgs, RefreshArgs, UpdateLevel};
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
 pub use top::TopArgs;
 
@@ -445,6 +445,9 @@ pub enum Verb {
     /// Print every image that runs or that a rollback may need, so that a clean-up can skip it
     #[command(after_help = help::KEEP)]
     Keep(SurveyArgs),
+    /// Remove old images from the nodes, but none that a rollback may need
+    #[command(after_help = help::PRUNE)]
+    Prune(PruneArgs),
     /// Show the logs of a service or a group, in time order
     Logs(LogsArgs),
     /// Show the current pins, and which one applies to each service

@@ -9,7 +9,7 @@ const PURPOSES: [(&str, &[&str]); 7] = [
     ("Fix it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
     ("Deploy and update", &["deploy", "refresh", "wait", "check", "plan", "apply", "pins"]),
     ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
-    ("Manage images", &["outdated", "where", "inspect", "keep"]),
+    ("Manage images", &["outdated", "where", "inspect", "keep", "prune"]),
     ("Set it up", &["config", "keys", "completions", "man", "journal"]),
     ("Try it without Docker", &["demo", "sim"]),
 ];
@@ -128,8 +128,15 @@ Examples:
   pinnace refresh --dry-run             show what the whole swarm would get
   pinnace refresh                       exit code 1 if an update went back
   pinnace refresh shop --level minor    one stack, with its minor versions
+  pinnace refresh --undo                roll back the last refresh
 
 The labels pinnace.update=hold|digest|patch|minor and pinnace.min-age=3d limit the updates of a service.";
+
+pub(super) const PRUNE: &str = "\
+Examples:
+  pinnace prune --dry-run   list the old images of each node, with their sizes
+  pinnace prune             remove them; other nodes need the setting `node_host`";
+
 pub(super) const KEEP: &str = "\
 Examples:
   pinnace keep            one image on each line; exit code 1 if the list may be incomplete

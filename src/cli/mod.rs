@@ -166,6 +166,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Top(args) => Box::pin(live::top::run(cli, &args)).await,
         Verb::Outdated(asked) => Box::pin(images::outdated::run(cli, &asked)).await,
         Verb::Keep(asked) => Box::pin(images::keep::run(cli, &asked)).await,
+        Verb::Prune(asked) => Box::pin(images::prune::run(cli, &asked)).await,
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
             Box::pin(change::stack_file::write(cli, &group, &file, json)).await
         }
@@ -189,12 +190,14 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
                 .update
                 .ok_or_else(|| usage("`--on-failure alone` is for updates", "add `--update LEVEL`"))?
                 .into();
-            let asked = refresh::Asked { targets: vec![group], skip: pin_args.skip, level, ways, how, dry_run, json };
+            let (targets, skip, output) = (vec![group], pin_args.skip, refresh::Output::of(json, false));
+            let asked = refresh::Asked { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
             Box::pin(refresh::run(cli, &asked)).await
         }
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
+        Verb::Refresh(args) if args.undo => Box::pin(refresh::undo::run(cli, &args.into())).await,
         Verb::Refresh(args) => Box::pin(refresh::run(cli, &args.into())).await,
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
         Verb::Rollback { target, release: Some(number), prune, choice, args, .. } => {

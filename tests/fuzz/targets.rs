@@ -206,6 +206,7 @@ fn databases(data: &[u8]) {
             hosts: Vec::new(),
             reply: Some(reply),
             log: Vec::new(),
+            starts: patroni::ServerStarts::default(),
         }
     };
     let replies: Vec<patroni::Reply> = serde_json::from_value(value.clone()).unwrap_or_default();

@@ -1,12 +1,12 @@
 //! Plans that are applied one after another: whose turn it is, whether that plan still holds, and what became of each.
 //!
-//! Each is a change of its own, with one owner and one way back. After a failure only the updates of a refresh go on. The queue is
+//! Each is a change of its own, with one owner and one way back. After a failure only a refresh and its undoing go on. The queue is
 //! in the memory of one verb or console; without that, the rest is not applied.
 
 use crate::admission::Freshness;
 use crate::change::{ChangeState, Progress};
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{Plan, Step, identity};
+use crate::plan::{Goal, Plan, Step, StepState, identity};
 use crate::planner::PlanDraft;
 use crate::report::outcome::{EndedChange, Verdict};
 use crate::swarm::Naming;
@@ -30,6 +30,7 @@ pub struct Entry {
     /// The plan that was shown, and from its turn on the one that is applied.
     pub plan: Plan,
     pub fate: Fate,
+    undoes_refresh: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,11 +46,29 @@ impl Entry {
     /// Names its group, or the services of an update.
     pub fn name(&self) -> String {
         let names: Vec<String> = self.updates().map(|step| clean(&step.name)).collect();
-        if self.plan.refresh && !names.is_empty() { join_names(&names, NAMED) } else { self.group.clone() }
+        if (self.plan.refresh || self.undoes_refresh) && !names.is_empty() {
+            join_names(&names, NAMED)
+        } else {
+            self.group.clone()
+        }
     }
 
     fn updates(&self) -> impl Iterator<Item = &Step> {
         self.plan.image_updates().map(|placed| placed.step)
+    }
+
+    /// Returns the word for its fate.
+    pub fn label(&self) -> &'static str {
+        let is_rollback = self.plan.is_rollback();
+        match self.fate {
+            Fate::Waits => "planned",
+            Fate::Ended(Verdict::Done, _) if is_rollback => "undone",
+            Fate::Ended(Verdict::Done, _) => "updated",
+            Fate::Ended(Verdict::Failed | Verdict::Undone, _) if is_rollback => "failed",
+            Fate::Ended(Verdict::Failed | Verdict::Undone, _) => "rolled back",
+            Fate::NotStarted(_) => "not started",
+            Fate::Ended(..) | Fate::Runs => "unfinished",
+        }
     }
 
     /// Says what became of it, after its name.
@@ -63,8 +82,9 @@ impl Entry {
 }
 
 impl Queue {
-    pub fn push(&mut self, group: String, plan: Plan) {
-        self.entries.push(Entry { group, plan, fate: Fate::Waits });
+    pub fn push(&mut self, group: String, goal: Option<&Goal>, plan: Plan) {
+        let undoes_refresh = goal.is_some_and(Goal::undoes_refresh);
+        self.entries.push(Entry { group, plan, fate: Fate::Waits, undoes_refresh });
     }
 
     pub fn entries(&self) -> &[Entry] {
@@ -113,12 +133,13 @@ impl Queue {
     /// Notes that a plan cannot be applied at its turn.
     pub fn refuse(&mut self, at: usize, why: String) {
         let entry = &mut self.entries[at];
-        if !entry.plan.refresh && entry.fate == Fate::Waits {
+        let stops = !entry.plan.refresh && !entry.undoes_refresh;
+        if stops && entry.fate == Fate::Waits {
             return self.stop(why);
         }
         let rest = format!("the change of {} did not start: {why}", entry.group);
         entry.fate = Fate::NotStarted(why);
-        if !entry.plan.refresh {
+        if stops {
             self.stop(rest);
         }
     }
@@ -133,6 +154,9 @@ impl Queue {
             plan.steps.iter().zip(&progress.steps).find_map(|(step, own)| Some((step, own, own.failure.as_ref()?)));
         let fate = match (outcome.verdict, failed) {
             (Verdict::Done, _) => Fate::Ended(Verdict::Done, String::new()),
+            (Verdict::Undone, None) if progress.steps.iter().all(|step| step.state == StepState::Untouched) => {
+                Fate::NotStarted("it was called off".to_owned())
+            }
             (Verdict::Failed, Some((_, own, failure))) if own.is_refused => {
                 Fate::NotStarted(failure.why.trim_start_matches("not started: ").to_owned())
             }
@@ -148,6 +172,7 @@ impl Queue {
             failed.filter(|(_, own, _)| !own.is_refused).and_then(|(step, ..)| Some(step.image()?.to.image.clone()));
         let stop = match state {
             _ if plan.refresh => (!progress.not_back.is_empty()).then(|| format!("{name} could not go back")),
+            _ if entry.undoes_refresh => None,
             Some(ChangeState::Done) => None,
             Some(state) => Some(format!("the change of {name} ended: {}", state.label())),
             None => Some(format!("the change of {name} is unfinished")),
@@ -194,21 +219,11 @@ impl Queue {
 
     /// Counts the updates by their fates: `3 updated, 1 rolled back`.
     pub fn summary(&self) -> String {
-        let count = |word: &str| self.entries.iter().filter(|entry| entry.fate.label() == word).count();
-        let words = ["updated", "rolled back", "not started", "unfinished"];
+        // An undo has one change for each group, so there the services count.
+        let weight = |entry: &Entry| if entry.undoes_refresh { entry.updates().count() } else { 1 };
+        let count = |word: &str| self.entries.iter().filter(|entry| entry.label() == word).map(weight).sum::<usize>();
+        let words = ["updated", "undone", "rolled back", "failed", "not started", "unfinished"];
         let parts = words.into_iter().filter(|word| count(word) > 0).map(|word| format!("{} {word}", count(word)));
         parts.collect::<Vec<_>>().join(", ")
-    }
-}
-
-impl Fate {
-    pub fn label(&self) -> &'static str {
-        match self {
-            Self::Waits => "planned",
-            Self::Ended(Verdict::Done, _) => "updated",
-            Self::Ended(Verdict::Failed | Verdict::Undone, _) => "rolled back",
-            Self::NotStarted(_) => "not started",
-            Self::Ended(..) | Self::Runs => "unfinished",
-        }
     }
 }

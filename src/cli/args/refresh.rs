@@ -1,7 +1,8 @@
-//! The arguments of `refresh`.
+//! The arguments of `refresh` and `prune`.
 
 use clap::ValueEnum;
 use pinnace_core::report::updates::Level;
+use pinnace_core::swarm::service_filter::ServiceFilter;
 use pinnace_core::text::duration::parse_seconds;
 
 use super::{AckArgs, not_blank};
@@ -39,6 +40,12 @@ pub struct RefreshArgs {
     /// Leave this stack, database or service out; can be repeated
     #[arg(long, value_name = "TARGET", value_delimiter = ',', value_parser = not_blank)]
     pub skip: Vec<String>,
+    /// Only the services that match, as in `docker service ls`: label=KEY[=VALUE], name=PREFIX, id=PREFIX or mode=MODE
+    #[arg(long, short = 'f', value_name = "FILTER")]
+    pub filter: Vec<ServiceFilter>,
+    /// Roll back all updates of the last refresh
+    #[arg(long, conflicts_with_all = ["level", "pull_first", "quiet"])]
+    pub undo: bool,
     /// Send your registry credentials with each update; they replace those stored in the services
     #[arg(long, alias = "with-registry-auth", help_heading = "Plan")]
     pub send_credentials: bool,
@@ -57,6 +64,22 @@ pub struct RefreshArgs {
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, help_heading = "Apply")]
     pub reason: String,
     /// Print the plan, and do not apply it
+    #[arg(long, help_heading = "Output")]
+    pub dry_run: bool,
+    /// Print nothing unless a service was updated or needs attention
+    #[arg(long, short = 'q', conflicts_with_all = ["json", "dry_run"], help_heading = "Output")]
+    pub quiet: bool,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct PruneArgs {
+    /// Confirm the removal on a protected cluster by its name
+    #[arg(long, value_name = "NAME")]
+    pub ack_cluster: Option<String>,
+    /// Print the plan, and remove nothing
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
     /// Print JSON

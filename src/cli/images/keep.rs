@@ -23,20 +23,8 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
     let mut world = session.world().await?;
     session.need_journal(&mut world).await?;
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
-    let (only, mut facts) = (only.as_ref().map(|(group, scope)| (group, scope)), Facts::default());
-    session.cluster.learn(&needed_image_queries(&world, &services(&world, only)), &mut world, &mut facts).await?;
-    let mut gaps: Vec<String> = world.unreadable().collect();
-    let released = Box::pin(released(&session, &world, only, &mut gaps)).await?;
-    let mut all = needed_images(&world, &services(&world, only), &released);
-    let of_indexes = add_parts(&session, &mut all, asked.details).await;
-    gaps.extend(of_indexes.iter().map(|gap| format!("those that an index lists are not known: {gap}")));
-    // A proxy may refuse the call, and then refuses the tags too.
-    for build in session.cluster.docker.kept_builds().await.unwrap_or_default() {
-        if only.is_none() || services(&world, only).iter().any(|service| service.name == build.service) {
-            let runs = all.get(&build.id).is_some_and(|image| image.runs);
-            all.insert(build.tag, NeededImage { runs, services: [build.service].into(), ..NeededImage::default() });
-        }
-    }
+    let only = only.as_ref().map(|(group, scope)| (group, scope));
+    let KeepList { images: all, gaps } = Box::pin(list(&session, &mut world, only, asked.details)).await?;
     if asked.json {
         let images = all.iter().map(|(image, need)| KeptImage { image, need }).collect();
         session.out.json(&KeepOutput { images, is_complete: gaps.is_empty() });
@@ -52,6 +40,35 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         session.out.remark("the list has no signatures: spare those of these images too, or they count as not signed");
     }
     Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
+}
+
+pub(super) struct KeepList {
+    pub images: BTreeMap<String, NeededImage>,
+    /// Why the list may be incomplete.
+    pub gaps: Vec<String>,
+}
+
+/// With `at_any_cost`, indexes are also read from registries that count pulls.
+pub(super) async fn list(
+    session: &Session,
+    world: &mut World,
+    only: Option<(&GroupKey, &Scope)>,
+    at_any_cost: bool,
+) -> Result<KeepList, Failure> {
+    session.cluster.learn(&needed_image_queries(world, &services(world, only)), world, &mut Facts::default()).await?;
+    let mut gaps: Vec<String> = world.unreadable().collect();
+    let released = Box::pin(released(session, world, only, &mut gaps)).await?;
+    let mut images = needed_images(world, &services(world, only), &released);
+    let of_indexes = add_parts(session, &mut images, at_any_cost).await;
+    gaps.extend(of_indexes.iter().map(|gap| format!("those that an index lists are not known: {gap}")));
+    // A proxy may refuse the call, and then refuses the tags too.
+    for build in session.cluster.docker.kept_builds().await.unwrap_or_default() {
+        if only.is_none() || services(world, only).iter().any(|service| service.name == build.service) {
+            let runs = images.get(&build.id).is_some_and(|image| image.runs);
+            images.insert(build.tag, NeededImage { runs, services: [build.service].into(), ..NeededImage::default() });
+        }
+    }
+    Ok(KeepList { images, gaps })
 }
 
 /// Reads the specs in the kept releases, also of services that were removed since.

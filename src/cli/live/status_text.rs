@@ -208,6 +208,7 @@ fn add_problems(
     let incidents = incidents(world, &reports);
     let others = incidents.iter().flat_map(|incident| incident.alike.iter().chain(&incident.affected));
     let others: BTreeSet<_> = others.map(|report| &report.service.id).collect();
+    let mut hinted = BTreeSet::new();
 
     for ((service, row), report) in rows.iter().zip(&reports).filter(|((service, _), _)| !others.contains(&service.id))
     {
@@ -231,7 +232,8 @@ fn add_problems(
         lines.extend(incident.map(diagnoses::other_services).unwrap_or_default());
         document.labelled(INDENT, &lines);
         if is_ailing || report.fails() {
-            diagnoses::add_next(document, incident.and_then(|incident| incident.next.as_ref()));
+            let next = incident.and_then(|incident| incident.next.as_ref());
+            diagnoses::add_next(document, next.filter(|next| hinted.insert(next.to_string())));
         }
     }
 }

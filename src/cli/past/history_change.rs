@@ -32,6 +32,7 @@ pub(super) fn unit(step: &Step, state: StepState) -> HistoryUnit {
         action: step.action_str().to_owned(),
         from: of.map_or_else(|| SpecImage::new(""), |of| of.from.clone()),
         to: of.map_or_else(|| SpecImage::new(""), |of| of.to.clone()),
+        versions: step.image().and_then(|image| image.versions.as_deref().cloned()),
         value_before,
         value_after,
         restored: step.image().and_then(ImageStep::restored_parts),

@@ -138,6 +138,7 @@ fn difference(step: &HistoryUnit, is_verbose: bool) -> String {
         (Some(before), Some(after), _) => format!("{before} → {after}"),
         (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
         (.., Some(parts)) => format!("{from} → {to}, restoring {parts}"),
+        _ if let Some(versions) = &step.versions => format!("{from} → {to} ({})", versions.brief()),
         _ if from == to => to,
         _ => format!("{from} → {to}"),
     }

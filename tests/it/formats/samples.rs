@@ -358,3 +358,14 @@ fn an_instance_of_pgedge_keeps_its_gates() {
     let [Cancel(task), Patroni(member), Replication(rule)] = &record.plan.steps[0].gates[..] else { panic!() };
     assert_eq!((task.database.as_str(), member.db_node(), rule.subscriptions.len()), ("shop", Some("n1"), 2));
 }
+
+#[test]
+fn an_update_keeps_its_backup_and_its_versions() {
+    let written = config(include_str!("../../compatibility/journal/v11/backup.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (11, record.plan.id.clone()));
+    let step = &record.plan.steps[0];
+    assert_eq!(step.backup().unwrap().timeout_seconds, 600);
+    assert_eq!(step.image().unwrap().versions.as_ref().unwrap().ends(), Some(("7.2.5", "7.2.6")));
+}

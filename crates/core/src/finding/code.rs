@@ -303,6 +303,11 @@ codes! {
         "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with `--resolve-image changed` or `never` and the file's image is unchanged";
         "Make the same change there: `pinnace pins GROUP --permanent` prints what to write.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
+    NoBackup = "no-backup", "info":
+        "A service has the label `pinnace.backup`, but is updated without a backup: it is failing, has no running task, or you passed `--allow no-backup`.";
+        "the `pinnace.backup` command does not run: the service is failing";
+        "If the update may change the data, make a backup yourself first.";
+        "the service's labels and tasks";
     OtherUpdater = "other-updater", "info":
         "Shepherd or Gantry runs in the swarm. It gives services the build that their tag names, and so may undo a rollback.";
         "Shepherd (ops_shepherd) may undo a rollback to the earlier build of `latest`";

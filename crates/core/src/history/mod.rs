@@ -8,6 +8,7 @@ mod evidence;
 mod images;
 mod past;
 pub mod releases;
+mod tag_versions;
 mod targets;
 
 pub use divergence::pins_in_force::in_force;
@@ -29,7 +30,7 @@ pub(crate) use evidence::revisions::{has_own_trouble, is_failing, revision_of};
 pub use evidence::revisions::{offered, revisions};
 pub use evidence::{FailedBuilds, Reversal, RolledBack, evidence, failed_here};
 pub(crate) use evidence::{
-    Outages, claimed_by, fails_since_new_image, is_known_beside_journal, last_healthy, ran_here,
+    Outages, claimed_by, fails_since_new_image, is_known_beside_journal, last_healthy, ran_here, was_replaced_by_choice,
 };
 pub use images::image_cache::describe;
 pub(crate) use images::image_cache::{ImagePlaces, describe_nodes, landings, nodes_by_text, nodes_that_ran};
@@ -43,6 +44,7 @@ pub(crate) use past::queries::{past_queries, unread};
 pub use past::revision::Revision;
 pub(crate) use past::revision::is_revision_id;
 pub(crate) use past::{Deploy, Past, last_deploy};
+pub(crate) use tag_versions::tag_versions;
 pub(crate) use targets::before_last_deploy::{before_last_deploy, before_last_edit, widen_to_last_deploy};
 pub use targets::candidates::{
     EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, images_had, known,

@@ -203,7 +203,12 @@ impl ImageStep {
             (Ok(old), Ok(new)) if old.same_repository(&new) => {
                 // Without a tag, the short form has the name.
                 let name = if old.tag.is_some() && new.tag.is_some() { new.name() } else { "" };
-                (clean(name), if from == to { (short(from), short(to)) } else { apart(from, to) })
+                let ends = match self.versions.as_ref().and_then(|versions| versions.ends()) {
+                    Some((old, new)) => (format!("{} ({old})", short(from)), format!("{} ({new})", short(to))),
+                    None if from == to => (short(from), short(to)),
+                    None => apart(from, to),
+                };
+                (clean(name), ends)
             }
             _ => (String::new(), (without_digest(from).to_owned(), without_digest(to).to_owned())),
         };

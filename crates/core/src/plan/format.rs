@@ -2,7 +2,7 @@
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = REPLICATION_VERSION;
+pub const VERSION: u32 = BACKUP_VERSION;
 
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
 pub(crate) const FIRST_VERSION: u32 = 1;
@@ -28,3 +28,6 @@ pub(crate) const FINISH_VERSION: u32 = 9;
 
 /// The version in which a step of a pgEdge database waits for its replication, cancels a task, or is watched while one runs.
 pub(crate) const REPLICATION_VERSION: u32 = 10;
+
+/// The version in which a backup command runs before an update.
+pub(crate) const BACKUP_VERSION: u32 = 11;

@@ -12,6 +12,7 @@ use super::{NodeAction, NodeLabels, Proposal};
 use crate::pins::PinScope;
 use crate::swarm::{ChangeId, GroupKey, NodeId};
 use crate::text::clean;
+use crate::time::Time;
 
 /// The operator's request, from which a plan is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +33,9 @@ pub enum Goal {
         group: GroupKey,
         /// By the names of the services.
         images: BTreeMap<String, String>,
+        /// The same for all updates of one refresh.
+        #[serde(skip)]
+        began: Option<Time>,
     },
     /// A rollback of services to what they ran before.
     Back {
@@ -95,6 +99,10 @@ impl Goal {
         Self::Labels { group: GroupKey::nodes(), node, labels }
     }
 
+    pub fn undoes_refresh(&self) -> bool {
+        matches!(self, Self::Back { to: Some(RollbackChoice::Refresh(_)), .. })
+    }
+
     pub fn group(&self) -> &GroupKey {
         match self {
             Self::Pins { group, .. }
@@ -118,6 +126,8 @@ impl Goal {
 pub enum RollbackChoice {
     /// The state before the change with this id.
     Change(ChangeId),
+    /// The state before these updates of one refresh, each of which changed other services.
+    Refresh(Vec<ChangeId>),
     /// An image of a service's history, or a tag of its repository, given as reference, tag or digest.
     Image(String),
     /// A revision of which the engine has a copy, by its id.

@@ -101,6 +101,9 @@ pub struct Plan {
     /// Set if it is an update of a refresh, which also goes back for errors in its logs, or if it is stuck and nobody can be asked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
+    /// When its refresh was planned, which tells the updates of one refresh from those of others; not part of the id.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refresh_began: Option<Time>,
     /// How the services fared when the plan was made; not part of the id.
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
@@ -175,6 +178,7 @@ impl Plan {
             concurrent: Vec::new(),
             deploy: None,
             refresh: false,
+            refresh_began: None,
             before: ServicesBefore::default(),
             findings: Vec::new(),
             extra: UnknownKeys::new(),

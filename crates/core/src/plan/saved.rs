@@ -60,7 +60,11 @@ impl SavedPlan {
             || !options.care.is_default()
             || options.via.is_some()
             || options.spec_file.is_some()
-            || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. } | Goal::Permanent { .. });
+            || matches!(
+                goal,
+                Goal::Back { to: Some(RollbackChoice::Revision(_) | RollbackChoice::Refresh(_)), .. }
+                    | Goal::Permanent { .. }
+            );
         let v = if is_newer { plan.v.max(TAGGED_VERSION) } else { plan.v };
         let v = if options.parallel { v.max(DEPLOY_VERSION) } else { v };
         let mut saved = Self { v, sum: String::new(), goal, options, plan };

@@ -91,6 +91,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
         ends_hold: input.ends_hold.clone(),
         deploy: draft.source,
         refresh: input.is_refresh,
+        refresh_began: if let Goal::Refresh { began, .. } = goal { *began } else { None },
         concurrent,
         findings: gathered(without_echoes(draft.findings)),
         ..Plan::empty(input.group.clone(), input.kind, now)

@@ -3,20 +3,22 @@
 //! Nobody may be watching, so it takes only what it can judge and take back. What it leaves out is always listed.
 
 mod remark;
+mod undo;
 mod units;
 mod vetting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use self::remark::{Remark, RemarkKind};
+pub use self::remark::{Remark, RemarkKind, Urgency};
+pub use self::undo::{RefreshUndo, began, last_refresh};
 pub use self::units::goals;
 use self::units::units;
 pub use self::vetting::{objection, risks_data};
-use crate::history::{FailedBuilds, RolledBack};
+use crate::history::{FailedBuilds, RolledBack, was_replaced_by_choice};
 use crate::image::registry::{Build, FactQuery, Facts, is_answered};
-use crate::plan::Plan;
+use crate::plan::{Plan, Step};
 use crate::planner::check::running_image_checks;
-use crate::reference::{ImageRef, digest_of, without_digest};
+use crate::reference::{ImageRef, digest_of, short, without_digest};
 use crate::report::updates::{self, Level, Obstacle, Offer, Outdated, Survey, UpdateRule};
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, ServiceId};
 use crate::text::command::{Command, Flag};
@@ -56,6 +58,7 @@ struct Chooser<'a> {
 impl Refresh {
     /// Chooses for these services, which are in the order of their groups.
     pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
+        survey.most = Some(level);
         let (failed_builds, spent, found) = Default::default();
         let mut chooser = Chooser { world, facts, level, failed_builds, spent, found };
         for unit in units(world, services) {
@@ -74,15 +77,21 @@ impl Refresh {
 
 impl<'a> Chooser<'a> {
     fn consider(&mut self, unit: &[&'a Service], rows: &[Outdated]) {
+        for service in unit {
+            self.found.wants.extend(updates::queries(service, self.world, self.facts));
+            self.note_left_down(service);
+        }
         if let Some((holder, hold)) = unit.iter().find_map(|service| Some((service, UpdateRule::of(service).hold()?))) {
             let text = if unit.len() > 1 { format!("in {}, {}", holder.name, hold.why) } else { hold.why };
-            return self.say(RemarkKind::Held, unit, text, hold.hint);
+            let withheld = rows.iter().find_map(|row| Some(by_hand(&row.name, row.best(self.level)?)));
+            let hint = withheld.filter(|_| hold.hint.is_empty()).unwrap_or(hold.hint);
+            return self.say(RemarkKind::Held, unit, text, hint);
         }
         let mut moves = Vec::new();
         for (service, row) in unit.iter().zip(rows) {
-            self.found.wants.extend(updates::queries(service, self.world, self.facts));
+            self.found.wants.extend(row.version_queries.iter().cloned());
             self.found.wants.extend(row.date_queries.iter().cloned());
-            self.remark_on(service, row);
+            self.remark_on(service, row, unit[0]);
             moves.extend(row.allowed(self.level).map(|offer| (*service, row, offer)));
         }
 
@@ -108,7 +117,7 @@ impl<'a> Chooser<'a> {
         row: &Outdated,
         offer: &Offer,
     ) -> Option<(RemarkKind, String, Hint)> {
-        let by_hand = || Command::Apply(service.name.clone(), vec![Flag::Pin(offer.tag.clone())]) + " takes it anyway";
+        let by_hand = || by_hand(&service.name, offer);
         if let Some(why) = why_unjudged(self.world, unit) {
             return Some((RemarkKind::LeftOut, format!("{}: {why}", offer.name()), by_hand()));
         }
@@ -168,16 +177,32 @@ impl<'a> Chooser<'a> {
         {
             return Some(format!("{} is not tried instead of {}", offer.name(), passed.offer.name()));
         }
-        let before = &service.previous.as_ref()?.image;
-        let had_it = match digest_of(before).zip(offer.digest.as_ref()) {
+        let is_offer = |image: &str| match digest_of(image).zip(offer.digest.as_ref()) {
             Some((had, offered)) => had == *offered,
-            None => offer.level != Level::Digest && without_digest(before) == offer.image,
+            None => offer.level != Level::Digest && without_digest(image) == offer.image,
         };
-        had_it.then(|| format!("it had {}, until that was replaced by what runs", offer.name()))
+        was_replaced_by_choice(world, service, is_offer)
+            .then(|| format!("it had {}, until that was replaced by what runs", offer.name()))
+    }
+
+    /// Reports a failing service that nobody has changed since an earlier refresh.
+    fn note_left_down(&mut self, service: &'a Service) {
+        let state = self.world.state(&service.id);
+        let history = self.world.history(&GroupKey::of(service));
+        let last = history.updates_of(&service.id).find(|change| !change.entry.ticket.labels.is_refused(change.at));
+        let Some(change) = last.filter(|change| change.plan.refresh && state.is_trouble()) else { return };
+        if [&change.image.from.image, &change.image.to.image].iter().any(|image| *image == service.image()) {
+            let text = format!(
+                "its state is `{}`, and its last change was the refresh {}",
+                state.label(),
+                change.entry.ticket.name()
+            );
+            self.say(RemarkKind::Down, &[service], text, Command::Why(service.name.clone()) + " shows the cause");
+        }
     }
 
     /// Says what a service does not get although it is newer, and what is not known.
-    fn remark_on(&mut self, service: &'a Service, row: &Outdated) {
+    fn remark_on(&mut self, service: &'a Service, row: &Outdated, first_of_unit: &Service) {
         let (unit, level) = (&[service], self.level);
         let taken = row.allowed(level).map(|offer| offer.level);
         // Of a level that is passed over as a whole, the newest stands for all.
@@ -187,13 +212,15 @@ impl<'a> Chooser<'a> {
             passed.collect::<Vec<_>>().chunk_by(|one, next| one.offer.level == next.offer.level).map(|all| all[0])
         {
             let kind = if passed.obstacle == Obstacle::Young { RemarkKind::Waits } else { RemarkKind::LeftOut };
-            self.say(kind, unit, passed.text.clone(), "");
+            let (services, text, is_reminder) =
+                (vec![service.name.clone()], passed.text.clone(), passed.obstacle == Obstacle::WentBack);
+            self.found.remarks.push(Remark { kind, services, text, hint: Hint::default(), is_reminder });
         }
         for (tag, why) in row.data_risks(level) {
             self.say(RemarkKind::LeftOut, unit, format!("{tag}: {why}"), "");
         }
-        if let Some(text) = row.restraint(level) {
-            self.say(RemarkKind::Held, unit, text, "");
+        for (offer, text) in row.best(level).zip(row.restraint(level)).into_iter().chain(row.major_move()) {
+            self.say(RemarkKind::Held, unit, text, by_hand(&first_of_unit.name, offer));
         }
 
         let unknown = row.describe_unknown().filter(|_| level > Level::Digest || row.has_failed);
@@ -228,8 +255,12 @@ impl<'a> Chooser<'a> {
 
     fn say(&mut self, kind: RemarkKind, services: &[&Service], text: String, hint: impl Into<Hint>) {
         let services = services.iter().map(|service| service.name.clone()).collect();
-        self.found.remarks.push(Remark { kind, services, text, hint: hint.into() });
+        self.found.remarks.push(Remark { kind, services, text, hint: hint.into(), is_reminder: false });
     }
+}
+
+fn by_hand(service: &str, offer: &Offer) -> Hint {
+    Command::Apply(service.to_owned(), vec![Flag::Pin(offer.tag.clone())]) + " takes it anyway"
 }
 
 /// Says why nothing would show whether an update of these services works.
@@ -243,6 +274,19 @@ fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
         world.health(&service.id).is_some_and(|health| health.workload == Workload::Server && health.running > 0)
     };
     (!unit.iter().any(serves)).then(|| "no server runs that would show whether it works".to_owned())
+}
+
+/// Describes the update of a step: `1.0.0 → 1.0.1`, `latest: 6.4.2 → 6.4.3` or `new build of 1.30.2`.
+pub fn describe_update(step: &Step) -> Option<String> {
+    let (image, difference) = (step.image()?, step.difference()?);
+    let to = image.rebuilt.as_ref().map_or(without_digest(&image.to.image), |rebuilt| &rebuilt.name);
+    Some(match &image.versions {
+        Some(versions) => format!("{}: {}", short(to), versions.brief()),
+        None if image.rebuilt.is_some() || without_digest(&image.from.image) == to => {
+            format!("new build of {}", short(to))
+        }
+        None => format!("{} → {}", difference.from, difference.to),
+    })
 }
 
 /// Counts what some plans of a refresh do: `4 updates in 3 stacks`.

@@ -1,10 +1,12 @@
-//! The services that move together: those of a group that run the same image, and the members of a database.
+//! The services that move together: those of a group that run the same image, and the members of a database. Each such unit
+//! becomes one update.
 
 use std::collections::BTreeMap;
 
 use crate::plan::Goal;
 use crate::reference::without_digest;
 use crate::swarm::{Database, GroupKey, Service, ServiceId, is_postgres};
+use crate::time::Time;
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
@@ -30,13 +32,30 @@ pub(super) fn units<'a>(world: &World, services: &[&'a Service]) -> Vec<Vec<&'a 
     all
 }
 
-/// Makes a goal for each update that gives these services these images.
-pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>) -> Vec<Goal> {
+/// Makes a goal for each update that gives these services these images. Databases go first, and servers before their clients.
+pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>, now: Time) -> Vec<Goal> {
     let all = world.groups().flat_map(|(group, _)| world.members(group));
     let services: Vec<&Service> = all.filter(|service| images.contains_key(&service.id)).collect();
     let goal = |unit: Vec<&Service>| Goal::Refresh {
         group: GroupKey::of(unit[0]),
         images: unit.iter().map(|service| (service.name.clone(), images[&service.id].clone())).collect(),
+        began: Some(now),
     };
-    units(world, &services).into_iter().map(goal).collect()
+    let (mut units, mut depths) = (units(world, &services), BTreeMap::new());
+    units.sort_by_cached_key(|unit| {
+        let is_database = unit.iter().any(|service| Database::server(service).is_some());
+        (!is_database, unit.iter().map(|service| depth(world, service, &mut depths)).max())
+    });
+    units.into_iter().map(goal).collect()
+}
+
+/// Returns the length of the longest chain of servers that a service depends on. A circle ends the chain.
+fn depth<'a>(world: &'a World, service: &'a Service, known: &mut BTreeMap<&'a ServiceId, usize>) -> usize {
+    if let Some(depth) = known.get(&service.id) {
+        return *depth;
+    }
+    known.insert(&service.id, 0);
+    let found = world.used_by(service).map(|server| depth(world, server, known) + 1).max().unwrap_or(0);
+    known.insert(&service.id, found);
+    found
 }

@@ -1,16 +1,41 @@
 //! The updates that a refresh leaves out once it has seen their plans.
 
-use super::{Remark, RemarkKind};
+use super::{Refresh, Remark, RemarkKind, goals};
 use crate::admission::{Acknowledgement, Consent, Need, plan_needs};
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::StepAction;
-use crate::planner::PlanDraft;
+use crate::image::registry::Facts;
+use crate::plan::{PlanOptions, StepAction};
+use crate::planner::{PlanDraft, plan};
 use crate::text::command::{Command, Flag};
 use crate::text::hint::Hint;
+use crate::time::Time;
+use crate::world::World;
 
 /// Returns whether a finding asks for a backup first. No option makes an update that nobody has chosen take that risk.
 pub fn risks_data(finding: &Finding) -> bool {
     [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
+}
+
+impl Refresh {
+    /// Plans the chosen updates, and leaves out those that `pinnace refresh` would leave out without any flag.
+    #[must_use]
+    pub fn vetted(mut self, world: &World, facts: &Facts, now: Time) -> Self {
+        if !self.wants.is_empty() {
+            return self;
+        }
+        for goal in goals(world, &self.chosen, now) {
+            let mut draft = plan(&goal, &PlanOptions::offered_for(&goal), world, facts, now);
+            if !draft.wants.is_empty() {
+                self.wants.append(&mut draft.wants);
+            } else if let Some(remark) = objection(&draft, &Consent::default()) {
+                self.chosen
+                    .retain(|id, _| world.services.get(id).is_some_and(|own| !remark.services.contains(&own.name)));
+                self.remarks.push(remark);
+            }
+        }
+        self.remarks = Remark::gathered(self.remarks);
+        self
+    }
 }
 
 /// Says why the plan of an update is not applied with this consent.
@@ -18,8 +43,13 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
     let plan = &draft.plan;
     let services = plan.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some());
     let services: Vec<String> = services.map(|step| step.name.clone()).collect();
-    let remark =
-        |kind, text: &str, hint: Hint| Remark { kind, services: services.clone(), text: text.to_owned(), hint };
+    let remark = |kind, text: &str, hint: Hint| Remark {
+        kind,
+        services: services.clone(),
+        text: text.to_owned(),
+        hint,
+        is_reminder: false,
+    };
 
     if let Some(risk) = plan.findings.iter().find(|finding| risks_data(finding)) {
         return Some(remark(RemarkKind::LeftOut, &risk.message, "back its data up, then pin the image".into()));

@@ -7,6 +7,7 @@ pub mod incidents;
 pub mod inspect;
 pub mod needed_images;
 pub mod node_report;
+pub mod old_images;
 pub mod outcome;
 pub mod summary;
 pub mod updates;

@@ -6,8 +6,8 @@ use strsim::osa_distance;
 
 use super::databases::patroni::Access;
 use super::safety_labels::{
-    DATA_LABEL, DISPOSABLE, MIN_AGE_LABEL, PATRONI_LABEL, PROBE_LABEL, READY_LABEL, SHARED, STEP_DOWN_LABEL,
-    UPDATE_LABEL, UPDATE_LIMITS, WORKLOAD_LABEL, letters,
+    BACKUP_LABEL, BACKUP_TIMEOUT_LABEL, DATA_LABEL, DISPOSABLE, MIN_AGE_LABEL, PATRONI_LABEL, PROBE_LABEL, READY_LABEL,
+    SHARED, STEP_DOWN_LABEL, UPDATE_LABEL, UPDATE_LIMITS, WORKLOAD_LABEL, letters,
 };
 use super::{MemberRole, Probe, ROLE, Service};
 use crate::text::problem::Problem;
@@ -23,7 +23,10 @@ struct Known {
     guesses: &'static [&'static str],
 }
 
-const KNOWN: [Known; 9] = [
+const KNOWN: [Known; 11] = [
+    // The longer label comes first, because it contains the other.
+    Known { label: BACKUP_TIMEOUT_LABEL, slips: 2, guesses: &["timeout"] },
+    Known { label: BACKUP_LABEL, slips: 2, guesses: &["dump", "hook", "pre", "preupdate"] },
     Known { label: ROLE, slips: 1, guesses: &["primary", "replica", "leader"] },
     Known { label: PROBE_LABEL, slips: 2, guesses: &["health", "healthcheck", "url"] },
     Known { label: PATRONI_LABEL, slips: 2, guesses: &[] },
@@ -139,13 +142,16 @@ fn unreadable_limits(service: &Service) -> Vec<Problem> {
     {
         found.push(Problem::new(why(UPDATE_LABEL, value), format!("write {UPDATE_VALUES}")));
     }
-    if let Some(value) = service.safety_label(MIN_AGE_LABEL).map(str::trim)
-        && let Err(error) = duration::read(value)
-    {
-        found.push(Problem::new(
-            why(MIN_AGE_LABEL, value),
-            error.hint("write a time with its unit, such as `3d` or `12h`"),
-        ));
+    for label in [MIN_AGE_LABEL, BACKUP_TIMEOUT_LABEL] {
+        if let Some(value) = service.safety_label(label).map(str::trim)
+            && let Err(error) = duration::read(value)
+        {
+            found
+                .push(Problem::new(why(label, value), error.hint("write a time with its unit, such as `3d` or `12h`")));
+        }
+    }
+    if service.safety_label(BACKUP_LABEL).is_some() && !service.has_backup_command() {
+        found.push(Problem::new(format!("the label `{BACKUP_LABEL}` is empty"), "give it a command, or remove it"));
     }
     found
 }
@@ -234,7 +240,7 @@ mod tests {
         for Known { label, .. } in KNOWN {
             let mut service = sample::service("web", "r.io/web:1");
             // Any text is a command.
-            let value = if [READY_LABEL, STEP_DOWN_LABEL].contains(&label) { "" } else { "whatever" };
+            let value = if [READY_LABEL, STEP_DOWN_LABEL, BACKUP_LABEL].contains(&label) { "" } else { "whatever" };
             service.labels.insert(label.into(), value.into());
             assert_eq!(mistakes(&service).len(), 1, "{label}");
         }

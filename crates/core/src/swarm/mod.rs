@@ -29,6 +29,7 @@ mod resources;
 pub(crate) mod rollout_end;
 pub mod safety_labels;
 pub mod secret_reference;
+pub mod service_filter;
 mod spec_difference;
 mod spec_names;
 mod spec_parts;

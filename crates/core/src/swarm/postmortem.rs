@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
+use super::databases::patroni::ServerStarts;
 use super::host_names::{HostName, HostNames, host_words};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
@@ -24,15 +25,6 @@ pub struct Postmortem {
     pub stale_volume: Option<StaleVolume>,
     /// The default unless the task runs Patroni.
     pub starts: ServerStarts,
-}
-
-/// What a task's log shows of Patroni's attempts to start PostgreSQL.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ServerStarts {
-    /// The attempts that have failed since PostgreSQL last ran.
-    pub failed: usize,
-    /// Set if PostgreSQL has run in this task, or if the beginning of the log was not read.
-    pub may_have_served: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]

@@ -12,6 +12,9 @@ pub const PATRONI_LABEL: &str = "pinnace.patroni";
 pub const READY_LABEL: &str = "pinnace.ready";
 /// The label whose command runs before a member stops.
 pub const STEP_DOWN_LABEL: &str = "pinnace.step-down";
+/// The label whose command runs before an update, and the label with its time limit.
+pub const BACKUP_LABEL: &str = "pinnace.backup";
+pub(crate) const BACKUP_TIMEOUT_LABEL: &str = "pinnace.backup-timeout";
 /// The label that says that a service's data may go or is on shared storage, and its values.
 pub(crate) const DATA_LABEL: &str = "pinnace.data";
 pub(crate) const DISPOSABLE: &str = "disposable";
@@ -26,6 +29,14 @@ pub(crate) const UPDATE_LABEL: &str = "pinnace.update";
 pub(crate) const MIN_AGE_LABEL: &str = "pinnace.min-age";
 pub(crate) const HOLD: &str = "hold";
 pub(super) const UPDATE_LIMITS: [&str; 4] = [HOLD, "digest", "patch", "minor"];
+
+pub(super) const GANTRY_EXCLUDED: &str = "gantry.services.excluded";
+/// The labels and values by which other updaters are told to leave a service alone.
+pub const EXCLUSIONS: [(&str, &str); 3] = [
+    (GANTRY_EXCLUDED, "true"),
+    ("com.centurylinklabs.watchtower.enable", "false"),
+    ("com.centurylinklabs.watchtower.monitor-only", "true"),
+];
 
 pub(super) fn letters(key: &str) -> impl Iterator<Item = char> {
     key.chars().filter(|c| c.is_alphanumeric()).map(|c| c.to_ascii_lowercase())
@@ -67,6 +78,18 @@ impl Service {
     pub(crate) fn declared_workload(&self) -> Option<&'static str> {
         let value = self.safety_label(WORKLOAD_LABEL)?.trim();
         WORKLOADS.into_iter().find(|known| value.eq_ignore_ascii_case(known))
+    }
+
+    /// Returns the label that excludes the service from Gantry or Watchtower, as `KEY=VALUE`.
+    pub(crate) fn exclusion(&self) -> Option<String> {
+        let is_set = |(label, value): &(&str, &str)| {
+            self.safety_label(label).is_some_and(|own| own.trim().eq_ignore_ascii_case(value))
+        };
+        EXCLUSIONS.into_iter().find(is_set).map(|(label, value)| format!("{label}={value}"))
+    }
+
+    pub(crate) fn has_backup_command(&self) -> bool {
+        self.safety_label(BACKUP_LABEL).is_some_and(|command| !command.trim().is_empty())
     }
 
     /// Returns the command in one of its labels. Only a service with one task can be asked as a member.

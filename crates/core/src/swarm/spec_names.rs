@@ -55,8 +55,10 @@ pub struct SpecNames {
     pub aliases: HostNames,
     /// The hosts that its variables and arguments may name.
     pub hosts: HostNames,
-    /// The labels of the container that are meant for pinnace, with their values.
+    /// The labels of the container that are meant for pinnace or another updater, with their values.
     pub safety_labels: BTreeMap<String, String>,
+    /// Set if its environment variables choose services for Shepherd or Gantry.
+    pub updater_scope: Option<Box<super::service_filter::UpdaterScope>>,
 }
 
 /// What the command and the health check of a spec say about its program; their arguments may hold secrets.

@@ -26,6 +26,7 @@ pub enum Command {
     Outdated,
     /// Shows the plan of a refresh.
     PlanRefresh(Option<String>),
+    UndoRefresh,
     Inspect(String),
     Check(String),
     Pins(String),
@@ -140,6 +141,7 @@ impl Command {
             Self::Record => ("record", None, &[]),
             Self::Outdated => ("outdated", None, &[]),
             Self::PlanRefresh(target) => ("refresh", target.as_ref(), &[Flag::DryRun]),
+            Self::UndoRefresh => ("refresh --undo", None, &[]),
             Self::Inspect(image) => ("inspect", Some(image), &[]),
             Self::Check(target) => ("check", Some(target), &[]),
             Self::Pins(target) => ("pins", Some(target), &[]),

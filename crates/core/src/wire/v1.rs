@@ -16,7 +16,10 @@ pub use changes::{
     StepFailure, StepNote, StepTime, UnstartedOutput, UpdateOffer,
 };
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
-pub use images::{KeepOutput, KeptImage, OfferEntry, OutdatedEntry, OutdatedOutput, TagEntry, TagsOutput};
+pub use images::{
+    KeepOutput, KeptImage, OfferEntry, OutdatedEntry, OutdatedOutput, PruneOutput, PrunedImage, PrunedNode, TagEntry,
+    TagsOutput,
+};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
 pub use pending::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, StatusCondition, WhyMissingTasks,
@@ -394,6 +397,9 @@ pub struct HistoryUnit {
     pub from: SpecImage,
     /// The image that the change was to bring.
     pub to: SpecImage,
+    /// The versions behind the two images, if they have the same moving tag.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub versions: Option<crate::plan::TagVersions>,
     /// The value before the change, if it was not about an image: `3 replicas`, `active`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_before: Option<String>,

@@ -104,7 +104,7 @@ impl World {
             text: format!("{}{paused}{citus}", member.describe()),
             trouble: cluster.trouble(member),
             is_about_replication: false,
-            is_down: cluster.has_answered && member.state == MemberState::Down,
+            is_down: cluster.is_down(member),
             is_starting: false,
             source: if is_logged { Source::Log } else { survey.source }.label(),
             at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::databases::patroni::{LogLine, MemberService, Reply, Seen, Source, Survey, survey};
+use pinnace_core::swarm::databases::patroni::{
+    LogLine, MemberService, Reply, Seen, ServerStarts, Source, Survey, survey,
+};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, nodes_by_id};
 use pinnace_core::text::sanitize::clean;
@@ -257,7 +259,11 @@ impl<'a> Patroni<'a> {
             let _ = tokio::time::timeout(REQUEST_TIMEOUT, async {
                 let mut log = self.docker.logs_in_turn(turn, LogTarget::Service(&seen.service.id), range).await.ok()?;
                 while let Some(Ok(piece)) = log.next().await {
-                    let line = |at| LogLine::read(&String::from_utf8_lossy(&piece.text), at, piece.task);
+                    let text = String::from_utf8_lossy(&piece.text);
+                    if piece.task == seen.task {
+                        seen.starts.read(&text);
+                    }
+                    let line = |at| LogLine::read(&text, at, piece.task);
                     seen.log.extend(piece.at.and_then(line));
                 }
                 Some(())
@@ -283,6 +289,7 @@ fn seen(service: &MemberService, live: &Live<'_>) -> Seen {
         hosts: container.map(hosts).unwrap_or_default(),
         reply: None,
         log: Vec::new(),
+        starts: ServerStarts::default(),
     }
 }
 

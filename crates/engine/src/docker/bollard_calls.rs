@@ -1,20 +1,28 @@
-//! The requests made by `bollard`: the engine's version, and its view of a registry (`/distribution`).
+//! The requests made by `bollard`: the engine's version, its view of a registry (`/distribution`), and the images of its node.
 //!
 //! It is not used for services, tasks, nodes or info: its types lack `PreviousSpec` and drop unknown fields, one unknown enum
 //! value loses a whole list, and 10,000 tasks take 30 MB instead of 4. The logs have [their own reasons](super::logs).
 
+use std::collections::BTreeSet;
+
+use bollard::query_parameters::{ListContainersOptions, ListImagesOptions, RemoveImageOptions};
 use bollard::{BollardRequest, ClientVersion};
 use http::Request;
 use http::header::HeaderValue;
 use http_body_util::{BodyExt as _, Full};
 use pinnace_core::reference::{Digest, ImageRef, Platform};
+use pinnace_core::report::old_images::NodeImage;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::time::Time;
 use tokio::time::timeout;
 
 use super::client::{Docker, LOOKUP, READ};
 use super::error::DockerError;
 use super::http_client::{EngineCallLimits, LongRequest, failed};
 use crate::credentials::Redacted;
+
+/// Adding up the layers of many images, or deleting a large one, takes long on a busy disk.
+const IMAGE_STORE: EngineCallLimits = EngineCallLimits::seconds(120);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineVersion {
@@ -89,6 +97,59 @@ impl Docker {
             digest: digest.ok_or_else(|| DockerError::bad(what, "it has no digest"))?,
             platforms: Some(platforms).filter(|platforms| !platforms.is_empty()),
         })
+    }
+
+    /// Lists the images of this engine's node.
+    pub async fn node_images(&self) -> Result<Vec<NodeImage>, DockerError> {
+        let what = "reading the images";
+        let read = self.at_own_api(|api| async move {
+            let client = self.bollard(what, &api, IMAGE_STORE, None)?;
+            let with_sizes = ListImagesOptions { shared_size: true, ..ListImagesOptions::default() };
+            let images = limited(what, IMAGE_STORE, client.list_images(Some(with_sizes))).await?;
+            // A container that appears in between must count, so containers are read last.
+            let all = ListContainersOptions { all: true, ..ListContainersOptions::default() };
+            Ok((images, limited(what, IMAGE_STORE, client.list_containers(Some(all))).await?))
+        });
+        let (images, containers) = Box::pin(read).await?;
+        let used: BTreeSet<String> = containers.into_iter().filter_map(|container| container.image_id).collect();
+        let images = images.into_iter().map(|image| {
+            let names = image.repo_tags.iter().chain(&image.repo_digests).filter(|name| !name.starts_with("<none>"));
+            NodeImage {
+                names: names.map(|name| clean(name)).collect(),
+                created: Time(image.created.saturating_mul(1000)),
+                // Docker 20.10 does not add up shared layers, and answers -1.
+                size: image.size.saturating_sub(image.shared_size.max(0)).try_into().unwrap_or(0),
+                is_in_use: used.contains(&image.id),
+                id: clean(&image.id),
+            }
+        });
+        Ok(images.collect())
+    }
+
+    /// Removes an image without force, so the engine refuses if a container has begun to use it.
+    pub async fn remove_image(&self, image: &NodeImage) -> Result<(), DockerError> {
+        let what = "removing an image";
+        self.may_write(what)?;
+        let remove = |name| {
+            self.at_own_api(move |api| async move {
+                let client = self.bollard(what, &api, IMAGE_STORE, None)?;
+                limited(what, IMAGE_STORE, client.remove_image(name, None::<RemoveImageOptions>, None)).await
+            })
+        };
+        // The engine removes an image with several names only name by name. Its id is safer, since a tag may have moved by now.
+        let names = match Box::pin(remove(image.id.as_str())).await {
+            Err(DockerError::Http { status: 409, message, .. }) if message.contains("multiple repositories") => {
+                &image.names
+            }
+            removed => return removed.map(drop),
+        };
+        for name in names {
+            match Box::pin(remove(name)).await {
+                Err(fault) if !fault.is_not_found() => return Err(fault),
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     /// Creates a bollard client on our transport, for this API version.

@@ -438,7 +438,7 @@ impl Docker {
         self.good(what, self.http().call(what, request, limits).await?)
     }
 
-    fn may_write(&self, what: &str) -> Result<(), DockerError> {
+    pub(super) fn may_write(&self, what: &str) -> Result<(), DockerError> {
         if self.inner.read_only { Err(DockerError::ReadOnly { what: what.to_owned() }) } else { Ok(()) }
     }
 

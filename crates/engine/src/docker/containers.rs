@@ -152,10 +152,7 @@ impl Docker {
     ) -> Result<(String, String), DockerError> {
         let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(COMMAND_TIMEOUT.as_secs()));
         let order = json!({ "Cmd": command, "Env": variables, "AttachStdout": true, "AttachStderr": true });
-        let made =
-            self.post_to_engine(what, &format!("/containers/{}/exec", encoded(&container.id)), &order, limits).await?;
-        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
-        let id = text(&made["Id"]);
+        let id = self.create_exec(container, &order).await?;
         let path = format!("/exec/{}/start", encoded(&id));
         let mut frames = self.post_to_engine(what, &path, &json!({ "Detach": false, "Tty": false }), limits).await?;
         let mut output = Vec::new();
@@ -167,10 +164,18 @@ impl Docker {
         Ok((id, String::from_utf8_lossy(&output).into_owned()))
     }
 
+    pub(super) async fn create_exec(&self, container: &Container, order: &Value) -> Result<String, DockerError> {
+        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(COMMAND_TIMEOUT.as_secs()));
+        let made =
+            self.post_to_engine(what, &format!("/containers/{}/exec", encoded(&container.id)), order, limits).await?;
+        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
+        Ok(text(&made["Id"]))
+    }
+
     /// Runs a job to its end, and returns its output.
     pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
         let (docker, beside, name) = (self.clone(), beside.clone(), job.name.clone());
-        self.removing_job(name, async move { docker.follow_job(&beside, &job).await }).await
+        self.removing_job(name, COMMAND_TIMEOUT, async move { docker.follow_job(&beside, &job).await }).await
     }
 
     async fn follow_job(&self, beside: &Container, job: &Job) -> Result<String, DockerError> {

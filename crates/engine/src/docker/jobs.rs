@@ -82,14 +82,15 @@ impl Docker {
     pub(super) async fn removing_job<T: Send + 'static>(
         &self,
         name: String,
+        timeout: Duration,
         work: impl Future<Output = Result<T, DockerError>> + Send + 'static,
     ) -> Result<T, DockerError> {
         let docker = self.clone();
         let running = tokio::spawn(async move {
-            let output = tokio::time::timeout(COMMAND_TIMEOUT, work).await;
+            let output = tokio::time::timeout(timeout, work).await;
             let removed = docker.remove_job(&name).await;
             output
-                .unwrap_or_else(|_| Err(DockerError::timeout("running a job", COMMAND_TIMEOUT)))
+                .unwrap_or_else(|_| Err(DockerError::timeout("running a job", timeout)))
                 .and_then(|output| removed.map(|()| output))
         });
         running.await.map_err(|error| DockerError::bad("running a job", error))?

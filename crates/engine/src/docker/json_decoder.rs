@@ -20,7 +20,9 @@ use pinnace_core::reference::Platform;
 use pinnace_core::swarm::container_paths::{DirectorySetting, MountKind, MountPoint};
 use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::label_mistakes::is_for_pinnace;
+use pinnace_core::swarm::safety_labels::EXCLUSIONS;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
+use pinnace_core::swarm::service_filter::UpdaterScope;
 use pinnace_core::swarm::{
     Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
     PublishMode, PublishedPort, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
@@ -374,7 +376,7 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
     let secrets = container("/Secrets").map(|entry| reference(entry, SecretKind::Secret, "Secret"));
     let configs = container("/Configs").map(|entry| reference(entry, SecretKind::Config, "Config"));
     let mut safety_labels = labels(spec, "/TaskTemplate/ContainerSpec/Labels");
-    safety_labels.retain(|key, _| is_for_pinnace(key));
+    safety_labels.retain(|key, _| is_for_pinnace(key) || EXCLUSIONS.iter().any(|(label, _)| key == label));
     let own_names = ["/Name", "/TaskTemplate/ContainerSpec/Hostname"].into_iter().filter_map(|path| member(spec, path));
     let aliases =
         own_names.chain(networks.iter().flat_map(|network| list(network, "/Aliases"))).filter_map(Value::as_str);
@@ -398,6 +400,7 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
         mount_points: container("/Mounts").map(|mount| mount_point(mount, variables().chain(command()))).collect(),
         directory_settings: DirectorySetting::find_all(variables(), command()),
         safety_labels,
+        updater_scope: UpdaterScope::read(variables()),
     }
 }
 

@@ -40,6 +40,16 @@ impl Docker {
         Ok(Some(LocalImage { origin: origin(&image), build, contents: contents(&image), config }))
     }
 
+    /// Returns whether this node may have built or tagged an image itself. Unlike elsewhere, that includes a build that was pushed.
+    pub async fn own_origin(&self, id: &str) -> Result<LocalOrigin, DockerError> {
+        let Some(image) = self.image_json(id).await? else { return Ok(LocalOrigin::Unknown) };
+        let tagged = image["Metadata"]["LastTagTime"].as_str().and_then(Time::parse);
+        // In the classic store, a pull leaves this time at zero.
+        let was_tagged = image["Descriptor"].is_null() && tagged.is_some_and(|time| time > Time(0));
+        let was_built = image["Identity"]["Build"].as_array().is_some_and(|builds| !builds.is_empty());
+        Ok(if was_tagged || was_built { LocalOrigin::Built } else { origin(&image) })
+    }
+
     /// Lists the tags under which this engine has built images for a repository, the newest last.
     pub(crate) async fn built_tags(&self, repository: &str) -> Result<Vec<String>, DockerError> {
         let Ok(wanted) = ImageRef::parse(repository) else { return Ok(Vec::new()) };

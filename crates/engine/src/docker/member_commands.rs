@@ -1,6 +1,8 @@
-//! The commands in the labels of a cluster's members. They may hold passwords, so they and their output stay in this module.
+//! The commands in service labels, such as `pinnace.ready` and `pinnace.backup`. They may hold passwords, so they and
+//! their output stay in this module.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use pinnace_core::swarm::databases::labelled::{CommandAnswer, LabelledMember};
@@ -12,13 +14,17 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::client::encoded;
-use super::jobs::EVICTED;
+use super::http_client::EngineCallLimits;
+use super::jobs::{COMMAND_TIMEOUT, EVICTED};
 use super::{Container, Docker, DockerError, Job};
 
 /// The variable that has the address of the member.
 const MEMBER: &str = "PINNACE_MEMBER";
 /// What a job takes from its member beside image, user and networks.
 const COPIED: [&str; 7] = ["Env", "Secrets", "Configs", "Dir", "Groups", "Hosts", "DNSConfig"];
+
+/// The pause between two looks at a long command.
+const LOOK: Duration = Duration::from_millis(500);
 
 /// Returns the words of a command. As in a Dockerfile, a JSON list needs no shell; the address is then filled in here.
 fn words(command: &str, address: &str) -> Vec<String> {
@@ -35,6 +41,18 @@ fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
         all.iter().all(|other| other.addresses.iter().any(|(known, _)| known == network))
     };
     container.addresses.iter().find(is_shared).or(container.addresses.first()).map(|(_, address)| address.as_str())
+}
+
+/// Returns the task of a job that has a container's image, networks and settings.
+fn job_beside(container: &Container, host: &NodeId, job: &Job, variable: &str) -> Value {
+    let mut template = container.job_template(job, &[]);
+    let own = &container.template["ContainerSpec"];
+    for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
+        template["ContainerSpec"][key] = own[key].clone();
+    }
+    template["ContainerSpec"]["Env"].as_array_mut().into_iter().for_each(|all| all.push(variable.into()));
+    template["Placement"] = json!({ "Constraints": [format!("node.id=={host}")] });
+    template
 }
 
 impl Docker {
@@ -70,7 +88,7 @@ impl Docker {
                 _ if is_here => self.exec_to_end(container, &command, variable).await,
                 Some(host) => {
                     let job = Job { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
-                    self.job_to_end(container, host, job, variable).await
+                    self.job_to_end(job_beside(container, host, &job, &variable), job, COMMAND_TIMEOUT).await
                 }
                 None => Ok(CommandAnswer::NotAsked("no node of a member takes a job".to_owned())),
             };
@@ -97,30 +115,79 @@ impl Docker {
         variable: String,
     ) -> Result<CommandAnswer, DockerError> {
         let (id, _) = self.exec_with(container, command, &[variable]).await?;
-        let ended: Value = self.get("reading the end of a command", &format!("/exec/{}/json", encoded(&id))).await?;
-        let code = ended["ExitCode"].as_i64().filter(|_| ended["Running"] != true);
-        Ok(code.map_or_else(
-            || CommandAnswer::NotAsked("the engine gives no exit code".to_owned()),
-            CommandAnswer::of_exit,
-        ))
+        let ended = self.end_of_exec(&id).await?;
+        Ok(ended.unwrap_or_else(|| CommandAnswer::NotAsked("the engine gives no exit code".to_owned())))
     }
 
-    async fn job_to_end(
+    async fn end_of_exec(&self, id: &str) -> Result<Option<CommandAnswer>, DockerError> {
+        let ended: Value = self.get("reading the end of a command", &format!("/exec/{}/json", encoded(id))).await?;
+        Ok(ended["ExitCode"].as_i64().filter(|_| ended["Running"] != true).map(CommandAnswer::of_exit))
+    }
+
+    /// Runs a service's backup command once: in a task if an engine with one can be reached, else in a job with a task's mounts.
+    pub(crate) async fn back_up(&self, service: &ServiceId, job: Job, timeout: Duration) -> CommandAnswer {
+        match tokio::time::timeout(timeout, Box::pin(self.run_backup(service, job, timeout))).await {
+            Ok(answer) => answer.unwrap_or_else(|fault| CommandAnswer::NotAsked(fault.why())),
+            Err(_) => CommandAnswer::TimedOut(timeout),
+        }
+    }
+
+    async fn run_backup(&self, service: &ServiceId, job: Job, timeout: Duration) -> Result<CommandAnswer, DockerError> {
+        let (command, containers, info) = tokio::try_join!(
+            self.member_command(service, safety_labels::BACKUP_LABEL),
+            self.containers(std::slice::from_ref(service)),
+            self.info()
+        )?;
+        let Some(command) = command else { return Ok(CommandAnswer::NotAsked("the label is gone".to_owned())) };
+        let is_here = |container: &Container| container.node == info.engine.node;
+        let Some(container) = containers.iter().max_by_key(|container| is_here(container)) else {
+            return Ok(CommandAnswer::NoTask);
+        };
+        let engine = if is_here(container) {
+            Some(self.clone())
+        } else {
+            self.writing_engine_of(&container.node).await.and_then(Result::ok)
+        };
+        let address = address(container, &[]).unwrap_or("127.0.0.1");
+        let (command, variable) = (words(&command, address), format!("{MEMBER}={address}"));
+        if let Some(engine) = engine {
+            return engine.exec_detached(container, &command, variable).await;
+        }
+
+        let job = Job { command, ..job };
+        let mut template = job_beside(container, &container.node, &job, &variable);
+        if let Some(mounts) = container.template["ContainerSpec"].get("Mounts") {
+            // Docker would fill the template in with the helper's own name, and mount a new, empty volume.
+            if mounts.to_string().contains("{{") {
+                let why = "its mounts use a template, so the command has to run in the task itself; set `node_host`";
+                return Ok(CommandAnswer::NotAsked(why.to_owned()));
+            }
+            template["ContainerSpec"]["Mounts"] = mounts.clone();
+        }
+        self.job_to_end(template, job, timeout).await
+    }
+
+    /// Runs a command that may take long, and may print a whole dump. Its output is discarded.
+    async fn exec_detached(
         &self,
-        beside: &Container,
-        host: &NodeId,
-        job: Job,
+        container: &Container,
+        command: &[String],
         variable: String,
     ) -> Result<CommandAnswer, DockerError> {
-        let mut template = beside.job_template(&job, &[]);
-        let own = &beside.template["ContainerSpec"];
-        for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
-            template["ContainerSpec"][key] = own[key].clone();
+        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(COMMAND_TIMEOUT.as_secs()));
+        let id = self.create_exec(container, &json!({ "Cmd": command, "Env": [variable] })).await?;
+        self.post_to_engine(what, &format!("/exec/{}/start", encoded(&id)), &json!({ "Detach": true }), limits).await?;
+        loop {
+            if let Some(answer) = self.end_of_exec(&id).await? {
+                return Ok(answer);
+            }
+            tokio::time::sleep(LOOK).await;
         }
-        template["ContainerSpec"]["Env"].as_array_mut().into_iter().for_each(|all| all.push(variable.as_str().into()));
-        template["Placement"] = json!({ "Constraints": [format!("node.id=={host}")] });
+    }
+
+    async fn job_to_end(&self, template: Value, job: Job, timeout: Duration) -> Result<CommandAnswer, DockerError> {
         let docker = self.clone();
-        let task = self.removing_job(job.name.clone(), async move {
+        let task = self.removing_job(job.name.clone(), timeout, async move {
             let made = docker.create_job(&job.name, &job.change, template, None).await?;
             docker.end_of_job(&made).await
         });

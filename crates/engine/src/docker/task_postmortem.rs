@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::diagnosis::last_words::{LogTail, PatroniLog};
+use pinnace_core::swarm::databases::patroni::ServerStarts;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
-use pinnace_core::swarm::postmortem::{Postmortem, ServerStarts, StaleVolume};
+use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::timeline::activity::Activity;
@@ -155,5 +156,5 @@ fn add_log(
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
     found.first_error = wants_first_error.then(|| tail.first_error()).flatten();
-    Ok(is_cut && (wants_first_error || tail.is_mostly_trace() || found.starts.failed > 0))
+    Ok(is_cut && (wants_first_error || tail.is_mostly_trace() || found.starts.failed() > 0))
 }

@@ -5,6 +5,7 @@ mod configs;
 mod distribution;
 mod events;
 mod filters;
+mod images;
 mod info;
 mod local;
 mod logs;
@@ -197,6 +198,8 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiEr
         ("GET", ["containers", id, "stats"]) => told(sim.with(|world| local::stats(world, &call, id))),
         ("GET", ["containers", id, "json"]) => told(sim.with(|world| local::container(world, &call, id))),
         ("GET", ["volumes", name]) => told(sim.with(|world| local::volume(world, &call, name))),
+        ("GET", ["images", "json"]) => told(Ok((200, sim.with(|world| images::list(world, &call))))),
+        ("DELETE", ["images", id]) => told(sim.with(|world| images::remove(world, &call, id))),
         ("GET", ["images", id, "json"]) if let Some(image) = sim.with(|world| info::image(world, &call, id)) => {
             told(Ok((200, image)))
         }

@@ -55,8 +55,11 @@ impl World {
         let Some(address) = variables.iter().find_map(|entry| entry.as_str()?.strip_prefix("PINNACE_MEMBER=")) else {
             return Some((self.run_probe(command)?, 0));
         };
-        let member = self.tasks.values().find(|task| super::probes::address(task).as_deref() == Some(address))?.clone();
         let words: Vec<&str> = command[2].as_str()?.split('#').next()?.split_whitespace().collect();
+        if let ["exit", code] = words[..] {
+            return Some((String::new(), code.parse().ok()?));
+        }
+        let member = self.tasks.values().find(|task| super::probes::address(task).as_deref() == Some(address))?.clone();
         let code = match words[..] {
             ["sim-ready"] => i64::from(!self.has_joined(&member)),
             ["sim-ready", "majority"] => i64::from(!self.has_joined(&member) || !self.has_majority(&member)),
@@ -64,7 +67,6 @@ impl World {
                 self.stepped_down.push(member.spec.name.clone());
                 0
             }
-            ["exit", code] => code.parse().ok()?,
             _ => 127,
         };
         Some((String::new(), code))

@@ -177,6 +177,12 @@ impl World {
         }
     }
 
+    pub fn remove_image(&mut self, node: &str, digest: &str) {
+        if let Some(node) = self.nodes.get_mut(node) {
+            node.images.retain(|_, held| **held != *digest);
+        }
+    }
+
     /// Returns the time that a pull takes.
     pub(super) fn pull_time(&self, task: &Task) -> Nanos {
         let Some(named) = &task.spec.named else { return 50 * MILLI };

@@ -134,7 +134,7 @@ impl GroupQueue {
     /// Says how the queue has ended. The next key removes the message, so the last change keeps what it must not stand for.
     fn report(&self, model: &mut Model) {
         let entries = self.queue.entries();
-        let (severity, text, hint, lines) = if entries[0].plan.refresh {
+        let (severity, text, hint, lines) = if entries[0].plan.refresh || self.screens[0].goal.undoes_refresh() {
             let severity = if self.queue.verdict() == Verdict::Done { Severity::Info } else { Severity::Warning };
             let troubled = entries.iter().filter(|entry| !entry.describe().is_empty());
             let mut lines: Vec<_> =
@@ -184,7 +184,11 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
     };
     let mut queue = Queue::default();
     for screen in &screens {
-        queue.push(state.model.name_of(screen.cluster, screen.goal.group()), screen.shown.plan.clone());
+        queue.push(
+            state.model.name_of(screen.cluster, screen.goal.group()),
+            Some(&screen.goal),
+            screen.shown.plan.clone(),
+        );
     }
     let mut queue = GroupQueue { queue, screens, current: 0, batch, is_stopped: false };
     let screen = queue.apply(0, state, admitted, effects);

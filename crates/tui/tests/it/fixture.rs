@@ -387,6 +387,7 @@ pub fn change(
         ends_hold: None,
         deploy: None,
         refresh: false,
+        refresh_began: None,
         before: pinnace_core::plan::ServicesBefore::default(),
         concurrent: Vec::new(),
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),

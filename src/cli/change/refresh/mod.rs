@@ -1,7 +1,9 @@
 //! `pinnace refresh`: plans the updates of a swarm, and applies each as a change of its own.
 
+mod mentioned;
 mod run;
 mod text;
+pub mod undo;
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -13,8 +15,8 @@ use pinnace_core::plan::{Goal, Plan, PlanOptions, StepAction};
 use pinnace_core::refresh::{self, Refresh, Remark, RemarkKind};
 use pinnace_core::report::updates::{Level, Survey};
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::service_filter::ServiceFilter;
 use pinnace_core::swarm::{GroupKey, Service};
-use pinnace_core::wire::v1::RefreshOutput;
 use pinnace_core::world::{World, selector};
 
 use self::run::Run;
@@ -25,14 +27,34 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
 /// What the command line asks for.
+#[derive(Clone)]
 pub struct Asked {
     pub targets: Vec<String>,
     pub skip: Vec<String>,
+    pub filters: Vec<ServiceFilter>,
     pub level: Level,
     pub ways: PlanArgs,
     pub how: SharedApplyArgs,
     pub dry_run: bool,
-    pub json: bool,
+    pub output: Output,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Output {
+    Text,
+    /// One report at the end, and only if there is news.
+    Quiet,
+    Json,
+}
+
+impl Output {
+    pub fn of(json: bool, quiet: bool) -> Self {
+        match (json, quiet) {
+            (true, _) => Self::Json,
+            (false, true) => Self::Quiet,
+            (false, false) => Self::Text,
+        }
+    }
 }
 
 impl From<RefreshArgs> for Asked {
@@ -41,6 +63,9 @@ impl From<RefreshArgs> for Asked {
             targets,
             level,
             skip,
+            filter,
+            undo: _,
+            quiet,
             send_credentials,
             pull_first,
             ack,
@@ -53,7 +78,16 @@ impl From<RefreshArgs> for Asked {
         let ways =
             PlanArgs { send_credentials, care: CareArgs { pull_first, ..CareArgs::default() }, ..PlanArgs::default() };
         let how = SharedApplyArgs { ack, settle, stuck, reason, ..SharedApplyArgs::default() };
-        Self { targets, skip, level: level.into(), ways, how, dry_run, json }
+        Self {
+            targets,
+            skip,
+            filters: filter,
+            level: level.into(),
+            ways,
+            how,
+            dry_run,
+            output: Output::of(json, quiet),
+        }
     }
 }
 
@@ -72,6 +106,9 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     let mut world = session.world().await?;
     session.need_journal(&mut world).await?;
     let services = chosen_services(&world, asked)?;
+    if services.is_empty() && !asked.filters.is_empty() {
+        session.out.warn("no service matches `--filter`", "it reads the labels under `deploy.labels`");
+    }
     let groups: BTreeSet<GroupKey> = listed(&world, &services).into_iter().map(GroupKey::of).collect();
     let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;
 
@@ -80,21 +117,20 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
     let plan = Box::pin(plan(session, asked, &services, &run.options, &mut world, &mut run.facts)).await?;
-    if !asked.json {
+    if asked.output == Output::Text {
         text::print_plan(session, asked, &plan);
     }
 
     run.add(plan.updates);
     let refusal = if asked.dry_run { None } else { Box::pin(run.apply_all()).await.err() };
-    if asked.json {
-        session.out.json(&RefreshOutput {
-            cluster: &session.name,
-            level: asked.level,
-            updates: run.queue.entries().iter().map(Into::into).collect(),
-            remarks: plan.remarks.iter().map(Into::into).collect(),
-        });
-    } else if !asked.dry_run && (refusal.is_none() || run.has_begun()) {
-        run.print_end(&plan.remarks);
+    match asked.output {
+        Output::Json => run.print_json(&plan.remarks),
+        Output::Quiet => {
+            let names = listed(&world, &services).into_iter().map(|service| service.name.as_str()).collect();
+            run.print_report(&mentioned::news(session, &world.engine.swarm, &names, &plan.remarks));
+        }
+        Output::Text if !asked.dry_run && (refusal.is_none() || run.has_begun()) => run.print_end(&plan.remarks),
+        Output::Text => {}
     }
     if let Some(refusal) = refusal {
         return Err(refusal);
@@ -105,7 +141,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     Ok(if exit == Exit::Done && is_blind { Exit::Trouble } else { exit })
 }
 
-/// Resolves the targets, without those that are skipped.
+/// Resolves the targets and filters, without those that are skipped.
 fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, Failure> {
     let of_target = |name: &str| -> Result<Vec<ServiceId>, Failure> {
         let (group, scope) = selector::target(world, name)?;
@@ -115,6 +151,7 @@ fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, 
     for target in &asked.targets {
         chosen.extend(of_target(target)?);
     }
+    chosen.retain(|id| world.services.get(id).is_some_and(|service| ServiceFilter::select(&asked.filters, service)));
     for name in &asked.skip {
         // Within one target, a service also has its short name.
         let in_target = || {
@@ -153,7 +190,7 @@ async fn plan(
     session.cluster.learn_rounds(world, facts, wants).await?;
     let Refresh { rows, chosen, mut remarks, .. } = choose(world, facts);
 
-    let goals = refresh::goals(world, &chosen);
+    let goals = refresh::goals(world, &chosen, session.cluster.docker.clock().now());
     let drafts = session.cluster.drafts(&goals, options, world, facts).await?;
     let mut updates = Vec::new();
     for (goal, draft) in goals.into_iter().zip(drafts) {

@@ -7,13 +7,16 @@ use pinnace_core::admission::{Admitted, Freshness, Request};
 use pinnace_core::change::{OperatorCommand, Progress};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
-use pinnace_core::queue::{Fate, Queue};
+use pinnace_core::queue::{Entry, Fate, Queue};
 use pinnace_core::refresh::Remark;
+use pinnace_core::report::outcome::Verdict;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::Command;
+use pinnace_core::wire::v1::RefreshOutput;
 use pinnace_core::world::World;
 use pinnace_engine::execute::RunOutcome;
 
-use super::{Asked, text};
+use super::{Asked, Output, text};
 use crate::cli::change::apply::{self, Rerun};
 use crate::cli::change::deploy::unfinished::{needs_decision, plan_of, wait_for_rest};
 use crate::cli::change::progress_text::is_logged;
@@ -47,8 +50,8 @@ impl<'a> Run<'a> {
 
     pub fn add(&mut self, updates: Vec<(Goal, Plan)>) {
         for (goal, plan) in updates {
-            self.goals.insert(self.queue.entries().len(), goal);
-            self.queue.push(plan.group.name.clone(), plan);
+            self.queue.push(plan.group.name.clone(), Some(&goal), plan);
+            self.goals.insert(self.queue.entries().len() - 1, goal);
         }
     }
 
@@ -85,7 +88,7 @@ impl<'a> Run<'a> {
                     order: OperatorCommand::Continue,
                 };
                 let admitted = admit_change(session, request, &self.asked.how).await?;
-                self.queue.push(group.name.clone(), plan);
+                self.queue.push(group.name.clone(), None, plan);
                 self.carry_out(self.queue.entries().len() - 1, admitted, Some(Rerun::after(Some(&rested)))).await?;
             }
             *world = session.world().await?;
@@ -128,23 +131,25 @@ impl<'a> Run<'a> {
     }
 
     async fn carry_out(&mut self, at: usize, admitted: Admitted, rerun: Option<Rerun>) -> Result<(), Failure> {
-        let (session, json, plan) = (self.session, self.asked.json, admitted.plan().clone());
-        if !json && self.signals.is_none() {
+        let (session, output, plan) = (self.session, self.asked.output, admitted.plan().clone());
+        let is_silent = output != Output::Text;
+        if !is_silent && self.signals.is_none() {
             session.out.gap();
         }
         self.signals = self.signals.take().or_else(|| EndSignals::listen().ok());
         self.queue.begin(at, plan.clone());
-        let (progress, run) = match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, json)).await {
-            Ok(ended) => ended,
-            // Another change of its group got in first.
-            Err(refusal) if refusal.exit == Exit::Choice => {
-                self.queue.refuse(at, refusal.message.trim_start_matches("not started: ").to_owned());
-                return Ok(());
-            }
-            Err(failure) => return Err(failure),
-        };
+        let (progress, run) =
+            match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, is_silent)).await {
+                Ok(ended) => ended,
+                // Another change of its group got in first.
+                Err(refusal) if refusal.exit == Exit::Choice => {
+                    self.queue.refuse(at, refusal.message.trim_start_matches("not started: ").to_owned());
+                    return Ok(());
+                }
+                Err(failure) => return Err(failure),
+            };
         self.queue.end(at, &progress, if let RunOutcome::Ended(state) = run { Some(state) } else { None });
-        if json {
+        if output == Output::Json {
             return Ok(());
         }
 
@@ -156,7 +161,7 @@ impl<'a> Run<'a> {
             Box::pin(text::ending(session, entry, &result)).await
         };
         // A terminal keeps no line of the progress, so there these are the last lines anyway.
-        if is_logged(session) {
+        if is_silent || is_logged(session) {
             self.endings.insert(at, ending);
         } else {
             session.out.print(&ending);
@@ -170,13 +175,44 @@ impl<'a> Run<'a> {
         if self.queue.entries().is_empty() {
             return;
         }
-        let out = &self.session.out;
         if self.printed.is_empty() {
-            out.gap();
+            self.session.out.gap();
         }
-        for (at, entry) in self.queue.entries().iter().enumerate().filter(|(at, _)| !self.printed.contains(at)) {
-            out.print(self.endings.get(&at).unwrap_or(&text::fate(entry)));
-        }
+        self.print_endings();
         text::print_sum(self.session, &self.queue, remarks);
+        self.offer_undo();
+    }
+
+    /// Prints the whole output of a quiet run. `news` are the remarks that need attention.
+    pub fn print_report(&self, news: &[Remark]) {
+        if self.queue.entries().is_empty() && news.is_empty() {
+            return;
+        }
+        text::print_headline(self.session, &self.queue, news);
+        self.print_endings();
+        text::print_remarks(self.session, news);
+        self.offer_undo();
+    }
+
+    pub fn print_json(&self, remarks: &[Remark]) {
+        self.session.out.json(&RefreshOutput {
+            cluster: &self.session.name,
+            level: self.asked.level,
+            updates: self.queue.entries().iter().map(Into::into).collect(),
+            remarks: remarks.iter().map(Into::into).collect(),
+        });
+    }
+
+    fn print_endings(&self) {
+        for (at, entry) in self.queue.entries().iter().enumerate().filter(|(at, _)| !self.printed.contains(at)) {
+            self.session.out.print(self.endings.get(&at).unwrap_or(&text::fate(entry, Vec::new())));
+        }
+    }
+
+    fn offer_undo(&self) {
+        let is_update = |entry: &Entry| entry.plan.refresh && matches!(entry.fate, Fate::Ended(Verdict::Done, _));
+        if self.queue.entries().iter().any(is_update) {
+            self.session.out.hint(&(Command::UndoRefresh + " rolls these updates back"));
+        }
     }
 }

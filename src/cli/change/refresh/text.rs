@@ -7,15 +7,17 @@ use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
-use pinnace_core::plan::{Detail, Plan, Rank};
+use pinnace_core::plan::{Detail, Plan, Rank, Step};
+use pinnace_core::planner::PlanDraft;
 use pinnace_core::queue::{Entry, Fate, Queue};
-use pinnace_core::reference::{ImageRef, short, without_digest};
+use pinnace_core::reference::ImageRef;
 use pinnace_core::refresh::{self, Remark, RemarkKind};
 use pinnace_core::report::outcome::{Verdict, effect_lines};
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{counted, join_names};
+use pinnace_core::time::{Time, age};
 
 use super::{Asked, RefreshPlan};
 use crate::cli::change::plan_text::{self, add_note};
@@ -69,26 +71,53 @@ fn names(session: &Session, names: &[String]) -> String {
     join_names(names, if session.out.naming() == Naming::Short { NAMED } else { usize::MAX })
 }
 
+fn update(step: &Step) -> Option<String> {
+    let backup = if step.backup().is_some() { ", after its backup command" } else { "" };
+    Some(refresh::describe_update(step)? + backup)
+}
+
+/// Describes the different updates of a plan, each with its services.
+fn updates_of(plan: &Plan, describe: fn(&Step) -> Option<String>) -> Vec<(String, Vec<String>)> {
+    grouped_as_met(plan.image_updates().filter_map(|placed| Some((describe(placed.step)?, placed.step.name.clone()))))
+}
+
+/// Prints the rollbacks that undo the refresh which began at this time.
+pub(super) fn print_undo(
+    session: &Session,
+    asked: &Asked,
+    began: Option<Time>,
+    drafts: &[PlanDraft],
+    remarks: &[Remark],
+) {
+    let ago = began.map(|began| age(session.cluster.docker.clock().now().since(began)));
+    let services: usize = drafts.iter().map(|draft| draft.plan.image_updates().count()).sum();
+    let mut document = Document::default();
+    document.title(&match ago {
+        None => "Nothing to undo: the journal has no refresh that updated these services".to_owned(),
+        Some(ago) if drafts.is_empty() => {
+            format!("Nothing to undo: no service still has its update from the refresh {ago} ago")
+        }
+        Some(ago) => format!("Undo the last refresh, {ago} ago: {}", counted(services, "service")),
+    });
+    session.out.print(&document);
+    for draft in drafts {
+        session.out.gap();
+        plan_text::print(session, Stream::Output, &draft.plan, planning::settle(session, asked.how.settle));
+    }
+    print_remarks(session, remarks);
+}
+
+pub(super) fn print_remarks(session: &Session, remarks: &[Remark]) {
+    let mut document = Document::default();
+    add_remarks(session, remarks, &mut document);
+    session.out.print(&document);
+}
+
 fn updates(session: &Session, plans: &[&Plan]) -> Table {
     let mut table = Table::new(2, &[("", Fit::Name), ("", Fit::Wrap)]);
     for plan in plans {
-        let changes = plan.image_updates().filter_map(|placed| {
-            let (from, to) = (&placed.image.from.image, &placed.image.to.image);
-            let difference = placed.step.difference()?;
-            let is_rebuilt = without_digest(from) == without_digest(to) || placed.image.rebuilt.is_some();
-            let name = placed.image.rebuilt.as_ref().map_or(without_digest(to), |rebuilt| &rebuilt.name);
-            let change = if is_rebuilt {
-                ("new build of ".to_owned(), short(name))
-            } else {
-                (difference.from + " → ", difference.to)
-            };
-            Some((change, placed.step.name.clone()))
-        });
-        for ((lead, to), services) in grouped_as_met(changes) {
-            table.row([
-                Tone::Warning.of("~ ") + Tone::Strong.of(names(session, &services)),
-                Text::from(lead) + Tone::Strong.of(to),
-            ]);
+        for (change, services) in updates_of(plan, update) {
+            table.row([Tone::Warning.of("~ ") + Tone::Strong.of(names(session, &services)), Text::from(change)]);
         }
     }
     table
@@ -127,9 +156,9 @@ fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
 
 fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
     let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Wrap)]);
-    for Remark { kind, services, text, hint } in remarks {
+    for Remark { kind, services, text, hint, .. } in remarks {
         let tone = match kind {
-            RemarkKind::Failed => Tone::Bad,
+            RemarkKind::Down | RemarkKind::Failed => Tone::Bad,
             RemarkKind::LeftOut => Tone::Warning,
             _ => Tone::Quiet,
         };
@@ -143,24 +172,34 @@ fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
     document.table(table);
 }
 
-/// Says in a line what became of an update.
-pub(super) fn fate(entry: &Entry) -> Document {
+/// Says in a line what became of an update, and adds the details below.
+pub(super) fn fate(entry: &Entry, mut details: Vec<(&'static str, String)>) -> Document {
     let sign = match entry.fate {
         Fate::Ended(Verdict::Done, _) => Tone::Good.of("  ✓ "),
         Fate::Ended(..) => Tone::Bad.of("  ✖ "),
         _ => Tone::Warning.of("  ! "),
     };
-    let text = Some(entry.describe()).filter(|text| !text.is_empty()).map(|text| format!(": {text}"));
+    let (name, trouble) = (Tone::Strong.of(entry.name()), entry.describe());
     let mut document = Document::default();
-    document.paragraph(sign, Tone::Strong.of(entry.name()) + Tone::Plain.prose(text.unwrap_or_default()));
+    if trouble.is_empty() {
+        for (text, services) in updates_of(&entry.plan, update) {
+            document.paragraph(
+                sign.clone(),
+                Tone::Strong.of(join_names(&services, usize::MAX)) + "  " + Tone::Plain.prose(text),
+            );
+        }
+    } else {
+        document.paragraph(sign, name + Tone::Plain.prose(format!(": {trouble}")));
+        let updates = updates_of(&entry.plan, refresh::describe_update).into_iter().map(|(text, _)| ("update", text));
+        details.splice(..0, updates);
+    }
+    document.labelled(6, &details);
     document
 }
 
 /// Adds to that line what the watch has seen of an update that went well.
 pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
-    let mut document = fate(entry);
-    document.labelled(6, &seen(progress));
-    document
+    fate(entry, seen(progress))
 }
 
 /// Requests that were answered are no news in the morning.
@@ -174,11 +213,10 @@ fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
 
 /// Adds the cause of a failure to that line, and what follows from it.
 pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResult<'_>) -> Document {
-    let mut document = fate(entry);
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
     lines.extend(seen(&result.progress));
-    if result.outcome.verdict == Verdict::Failed {
+    if result.outcome.verdict == Verdict::Failed && entry.plan.refresh {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
             (
                 "next",
@@ -196,8 +234,7 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResu
                 .map(|next| ("next", session.out.invocation.sentence(next))),
         );
     }
-    document.labelled(6, &lines);
-    document
+    fate(entry, lines)
 }
 
 /// Returns whether the swarm now counts an image of a plan as one that went back; `None` if it cannot be read.
@@ -215,15 +252,33 @@ async fn is_barred(session: &Session, plan: &Plan) -> Option<bool> {
     }))
 }
 
-pub(super) fn print_sum(session: &Session, queue: &Queue, remarks: &[Remark]) {
-    let mut parts = vec![queue.summary()];
-    for (kind, word) in [(RemarkKind::LeftOut, "left out"), (RemarkKind::Failed, "not checked")] {
+/// Counts the updates, and the services with a remark of one of these kinds.
+fn sums(queue: &Queue, remarks: &[Remark], kinds: &[(RemarkKind, &str)]) -> String {
+    let mut parts = Vec::from_iter(Some(queue.summary()).filter(|summary| !summary.is_empty()));
+    for (kind, word) in kinds {
         let services: BTreeSet<_> =
-            remarks.iter().filter(|remark| remark.kind == kind).flat_map(|remark| &remark.services).collect();
+            remarks.iter().filter(|remark| remark.kind == *kind).flat_map(|remark| &remark.services).collect();
         parts.extend((!services.is_empty()).then(|| format!("{} {word}", counted(services.len(), "service"))));
     }
+    parts.join("; ")
+}
+
+const TROUBLES: [(RemarkKind, &str); 3] =
+    [(RemarkKind::Down, "failing"), (RemarkKind::LeftOut, "left out"), (RemarkKind::Failed, "not checked")];
+
+pub(super) fn print_sum(session: &Session, queue: &Queue, remarks: &[Remark]) {
     let mut document = Document::default();
-    document.title(&parts.join("; "));
+    document.title(&sums(queue, remarks, &TROUBLES));
     session.out.gap();
     session.out.print(&document);
+}
+
+/// Prints the first line of a quiet run, which also makes a good subject for a mail.
+pub(super) fn print_headline(session: &Session, queue: &Queue, news: &[Remark]) {
+    let others =
+        [(RemarkKind::Held, "held"), (RemarkKind::Waits, "waiting"), (RemarkKind::Base, "on an old base image")];
+    let mut document = Document::default();
+    document.title(&format!("Refresh {}: {}", session.name, sums(queue, news, &[TROUBLES, others].concat())));
+    session.out.print(&document);
+    session.out.gap();
 }

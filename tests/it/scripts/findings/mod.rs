@@ -369,6 +369,7 @@ fn no_finding_is_left_out() {
         Code::ControlPlaneBusy,
         Code::ControlPlaneRefuses,
         Code::PinStays,
+        Code::NoBackup,
         Code::UpdateWay,
         Code::SpecFromFile,
         Code::ControlPlaneRestarts,

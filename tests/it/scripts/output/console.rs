@@ -238,7 +238,7 @@ async fn nothing_moves_without_a_key_during_a_refresh() {
     for (size, keys) in [((80, 24), "a"), ((80, 24), "a esc"), ((120, 40), "a esc"), ((160, 40), "a esc")] {
         for (_swarm, operator) in swarms() {
             let mut desk = arrive(&operator, size).await;
-            open(&mut desk, "u * enter").await;
+            open(&mut desk, "u enter").await;
             while desk.text().contains("to acknowledge") {
                 desk.press("w");
             }
@@ -264,7 +264,7 @@ fn names(table: &ShownTable) -> Vec<String> {
 async fn a_wider_terminal_never_shows_less_of_a_name() {
     for (_swarm, operator) in swarms() {
         let mut desk = arrive(&operator, (80, 50)).await;
-        for keys in ["", "f", "tab enter", "I", "p", "u", "u * enter", "R", "C"] {
+        for keys in ["", "f", "tab enter", "I", "p", "u", "u enter", "R", "C"] {
             open(&mut desk, keys).await;
             let mut before: Vec<usize> = Vec::new();
             for width in 80..=200 {
@@ -395,7 +395,8 @@ async fn all_places_give_a_service_the_same_state() {
 async fn a_plan_says_who_stays_up_and_what_it_pins_and_its_notes_hide_no_row() {
     let (_swarm, operator) = cluster(0, "mgr-1");
     let mut desk = arrive(&operator, (80, 24)).await;
-    for key in ["u", "*", "enter", "down"] {
+    // A refresh leaves `backup` out, so it is marked by hand.
+    for key in ["u", "end", "up", "space", "enter", "down"] {
         desk.press(key);
         desk.idle(3).await;
     }
@@ -409,7 +410,7 @@ async fn a_plan_says_who_stays_up_and_what_it_pins_and_its_notes_hide_no_row() {
 
 #[tokio::test(start_paused = true)]
 async fn no_row_moves_when_a_plan_is_applied() {
-    for (size, keys) in [((80, 24), "R"), ((200, 50), "R"), ((80, 24), "u * enter"), ((120, 40), "u * enter")] {
+    for (size, keys) in [((80, 24), "R"), ((200, 50), "R"), ((80, 24), "u enter"), ((120, 40), "u enter")] {
         for (_swarm, operator) in swarms() {
             let mut desk = arrive(&operator, size).await;
             for key in keys.split(' ') {

@@ -1,87 +1,13 @@
 //! `pinnace refresh`, and its plan in the console. `changes/refresh.rs` has it on real engines.
 
-use std::fmt::Write as _;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use serde_json::Value;
-
+use super::fleet::{CRASHES, Fleet, outcomes, remarks, three_with_a_bad_one};
 use super::registry_requests::RegistryRequests;
-use crate::scripts::databases::{nodes_and_registry, pass, says};
+use crate::scripts::databases::{pass, says};
 use crate::scripts::keys::Desk;
 use crate::scripts::{HUB, Operator, Swarm, down};
 use crate::support::proxy::Act;
-
-/// A scenario in which each repository has a 1.0.0 that services run.
-#[derive(Clone)]
-struct Fleet {
-    text: String,
-    services: Vec<String>,
-}
-
-impl Fleet {
-    fn new() -> Self {
-        Self { text: nodes_and_registry(3), services: Vec::new() }
-    }
-
-    fn image(mut self, name: &str, age: &str, more: &str) -> Self {
-        writeln!(self.text, "[[image]]\nref = '{HUB}/{name}'\ncreated = '{age} ago'\nsalt = '{name}{age}'\n{more}")
-            .unwrap();
-        self
-    }
-
-    /// Adds a repository with a patch that is ten days old.
-    fn app(self, name: &str, patch: &str) -> Self {
-        self.image(&format!("{name}:1.0.0"), "30d", "").image(&format!("{name}:1.0.1"), "10d", patch)
-    }
-
-    fn service(mut self, name: &str, app: &str, more: &str) -> Self {
-        let stack = name.split('_').next().unwrap();
-        let image = format!("{HUB}/{app}:1.0.0");
-        writeln!(
-            self.text,
-            "[[service]]\nname = '{name}'\nstack = '{stack}'\nimage = '{image}'\npinned = true\n{more}"
-        )
-        .unwrap();
-        self.services.push(name.to_owned());
-        self
-    }
-
-    fn with(mut self, text: &str) -> Self {
-        self.text.push_str(text);
-        self
-    }
-
-    /// Returns the last number of the tag that each service runs, in the order in which they were added.
-    async fn patches(&self, swarm: &Swarm) -> String {
-        let mut all = String::new();
-        for service in &self.services {
-            let tasks = swarm.tasks(&[service]).await;
-            all.push(tasks.first().and_then(|task| task.2.split('@').next()?.chars().last()).unwrap_or('-'));
-        }
-        all
-    }
-}
-
-const CRASHES: &str = "behaviour = 'exit:1'";
-
-fn three_with_a_bad_one(behaviour: &str) -> Fleet {
-    let fleet = Fleet::new().app("a", "").app("b", behaviour).app("c", "");
-    fleet.service("s_a", "a", "").service("s_b", "b", "").service("s_c", "c", "")
-}
-
-fn outcomes(output: &Value) -> Vec<&str> {
-    output["updates"].as_array().unwrap().iter().map(|update| update["outcome"].as_str().unwrap()).collect()
-}
-
-/// Returns each remark as `kind services: text`.
-fn remarks(output: &Value) -> Vec<String> {
-    let text = |value: &Value| value.as_str().unwrap().to_owned();
-    let all = output["remarks"].as_array().unwrap().iter().map(|remark| {
-        let services: Vec<String> = remark["services"].as_array().unwrap().iter().map(text).collect();
-        format!("{} {}: {}", text(&remark["kind"]), services.join(" "), text(&remark["text"]))
-    });
-    all.collect()
-}
 
 async fn assert_next_run_changes_nothing(swarm: &Swarm) {
     pass(600).await;
@@ -379,10 +305,17 @@ async fn the_console_takes_the_same_updates_through_the_same_queue() {
     desk.press("enter");
     desk.wait("the rows", 30, |text| text.contains("5 of 5 services can be updated") && text.contains("held")).await;
     desk.idle(3).await;
-    desk.press("* enter");
+    desk.press("enter");
     desk.wait("the plan", 30, |text| text.contains("Refresh: 4 updates in 2 stacks") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 300, |text| text.contains("Refresh: 3 updated, 1 rolled back.")).await;
     assert!(desk.text().contains("s_b: back on 1.0.0") && !desk.text().contains("not started"), "{}", desk.text());
     assert_eq!(fleet.patches(&swarm).await, "10110");
+
+    desk.wait("the key", 10, |text| text.contains("R roll back all updates")).await;
+    desk.press("R");
+    desk.wait("the undo", 30, |text| text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("its end", 300, |text| text.contains("Refresh: 3 undone.")).await;
+    assert_eq!(fleet.patches(&swarm).await, "00000");
 }

@@ -55,6 +55,7 @@ const VERBS: &[&[&str]] = &[
     &["outdated"],
     &["refresh", "--level", "minor", "--ack"],
     &["keep"],
+    &["prune"],
     &["where", "r.example:5000/app:1"],
 ];
 

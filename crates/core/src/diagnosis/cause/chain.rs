@@ -32,7 +32,7 @@ impl<'a> Chain<'a> {
     pub fn suspects(&mut self, trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
         let mut found = own_suspects(trouble);
         // No other service is to blame for a program that never started.
-        if trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) {
+        if trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) && !trouble.has_never_started() {
             found.extend(self.servers(&Complaint::of_crashes(trouble)));
         }
         found

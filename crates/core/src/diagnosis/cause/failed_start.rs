@@ -37,8 +37,7 @@ pub(super) fn query(world: &World, service: &Service) -> Option<FactQuery> {
 }
 
 pub(super) fn diagnose(world: &World, service: &Service) -> Option<Diagnosis> {
-    // A single attempt may have been cut short by the stop of the task.
-    let (found, _) = world.postmortem(&service.id).filter(|(found, _)| found.starts.failed > 1)?;
+    let (found, _) = world.postmortem(&service.id).filter(|(found, _)| found.starts.keeps_failing())?;
     let task =
         replaced_task(world, service).filter(|task| task.id == found.task && is_updated_member(world, service))?;
     let symptom = format!("PostgreSQL did not start with {}, which has since been replaced", short(&task.image));

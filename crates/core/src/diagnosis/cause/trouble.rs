@@ -102,13 +102,14 @@ impl<'a> Trouble<'a> {
 
     /// True if it is a database member whose task runs, but whose PostgreSQL is down or does not replicate.
     pub(crate) fn is_broken_member(&self) -> bool {
-        self.failures.is_empty()
-            && self.world.membership(self.service).is_some_and(|member| member.is_down || member.is_about_replication)
+        let is_reported =
+            self.world.membership(self.service).is_some_and(|member| member.is_down || member.is_about_replication);
+        self.failures.is_empty() && (is_reported || self.has_never_started())
     }
 
     /// True if the log of its task shows failed starts of PostgreSQL, and no successful one.
     pub(crate) fn has_never_started(&self) -> bool {
-        self.postmortem().is_some_and(|found| found.starts.failed > 0 && !found.starts.may_have_served)
+        self.postmortem().is_some_and(|found| found.starts.has_never_started())
     }
 
     /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down, else

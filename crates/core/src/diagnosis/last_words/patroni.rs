@@ -5,14 +5,9 @@ use std::collections::BTreeSet;
 use super::fields::Fields;
 use super::level::Level;
 use super::line::{LineReader, Piece};
+use crate::swarm::databases::patroni::{ATTEMPT, ServerStarts};
 use crate::swarm::logs::{LogEntry, StyledText};
-use crate::swarm::postmortem::ServerStarts;
 
-/// Patroni logs this for each attempt to start PostgreSQL.
-const ATTEMPT: &str = "postmaster pid=";
-/// PostgreSQL or Patroni logs one of these when an attempt has failed.
-const FAILURES: [&str; 2] = ["database system is shut down", "postmaster is not running"];
-const SERVING: [&str; 3] = ["- accepting connections", "no action. I am", "promoted self to"];
 /// Warnings and other output that only repeat that PostgreSQL is not there yet.
 const ROUTINE: [&str; 4] =
     ["Retry got exception", "Postgresql is not running", "- no response", "- rejecting connections"];
@@ -28,12 +23,10 @@ impl PatroniLog {
     pub fn read(log: &[&LogEntry]) -> Option<Self> {
         let has = |entry: &LogEntry, words: &[&str]| words.iter().any(|words| entry.text.as_str().contains(words));
         log.iter().find(|entry| has(entry, &[ATTEMPT, "Lock owner: ", "no action. I am ("]))?;
-        let served = log.iter().rposition(|entry| has(entry, &SERVING));
-        let since = &log[served.map_or(0, |at| at + 1)..];
-        let count = |words| since.iter().filter(|entry| has(entry, &[words])).count();
-        let (attempts, reported) = (count(ATTEMPT), FAILURES.into_iter().map(count).max().unwrap_or(0));
-        // A PostgreSQL that logs to files fails without a word, and only the next attempt shows it.
-        let failed = reported.clamp(attempts.saturating_sub(1), attempts);
+        let mut starts = ServerStarts::default();
+        for entry in log {
+            starts.read(entry.text.as_str());
+        }
 
         let unwrapped: Vec<LogEntry> = log.iter().copied().map(unwrapped).collect();
         let mut kinds = BTreeSet::new();
@@ -42,9 +35,9 @@ impl PatroniLog {
         let mut lines: Vec<LogEntry> = telling.filter(is_new).cloned().collect();
         lines.reverse();
         if lines.is_empty() {
-            lines.extend(unwrapped.last().cloned());
+            lines.extend(unwrapped.iter().rfind(|entry| !has(entry, &ROUTINE)).cloned());
         }
-        Some(Self { starts: ServerStarts { failed, may_have_served: served.is_some() }, lines })
+        Some(Self { starts, lines })
     }
 }
 
@@ -74,18 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn only_attempts_that_ended_since_the_server_last_ran_are_failed_starts() {
-        let (start, end) = ("INFO: postmaster pid=7", "ERROR: postmaster is not running");
-        let (slow, up) = ("FATAL:  the database system is starting up", "localhost:5432 - accepting connections");
-        for (lines, failed, may_have_served) in [
-            (&[start, slow, slow, slow, slow][..], 0, false),
-            (&[start, end, start, end, start, end], 3, false),
-            (&[start, start, start], 2, false),
-            (&[start, end, start, end, start, up], 0, true),
-            (&[start, up, "LOG:  database system is shut down", start], 1, true),
-        ] {
-            assert_eq!(read(lines).unwrap().starts, ServerStarts { failed, may_have_served }, "{lines:?}");
-        }
+    fn another_program_has_no_such_log() {
         assert!(read(&["LOG:  database system is shut down"]).is_none());
     }
 
@@ -94,7 +76,7 @@ mod tests {
         let captured = include_str!("../../../../../tests/captures/pgedge/nostart.log");
         let log = read(&captured.lines().collect::<Vec<_>>()).unwrap();
         let lines: Vec<&str> = log.lines.iter().map(|entry| entry.text.as_str()).collect();
-        assert_eq!((log.starts.failed, lines.len()), (2, 2), "{lines:#?}");
+        assert_eq!((log.starts.failed(), lines.len()), (2, 2), "{lines:#?}");
         let words = LogTail::read(lines, &[], &[]).last_words().unwrap();
         assert!(words.text.contains("FATAL: could not load library"), "{}", words.text);
     }

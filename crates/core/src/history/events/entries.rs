@@ -305,6 +305,8 @@ fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
     let same = active.iter().all(|step| target(step) == target(first));
     let word = record.plan.image_verb();
     let more = if same { String::new() } else { " and others".to_owned() };
+    let versions = first.image().and_then(|image| image.versions.as_ref());
+    let to = versions.map_or_else(|| to.clone(), |versions| format!("{to} ({})", versions.brief()));
     let image = first.parts_alone().map_or(to, |parts| format!("the earlier {parts}"));
     clean(&match active.as_slice() {
         [step] => format!("{}{word}{image}", of(&step.member)),

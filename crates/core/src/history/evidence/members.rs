@@ -13,7 +13,6 @@ use crate::world::World;
 /// True if a member has not started, or does not replicate, and nothing shows that it has worked since its image changed.
 pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
-    let Some(member) = world.membership(service) else { return false };
     let Some(deploy) = past.deploys.first().filter(|deploy| deploy.images().is_some()) else { return false };
     if past.has_gone_back() || deploy.change.as_ref().is_some_and(|change| change.state == StepState::Done) {
         return false;
@@ -21,11 +20,16 @@ pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
 
     let has_never_started = world.postmortem(&service.id).is_some_and(|(found, _)| {
         let is_only_task = deploy.tasks().map(|task| &task.id).eq([&found.task]);
-        is_only_task && found.starts.failed > 0 && !found.starts.may_have_served
+        is_only_task && found.starts.has_never_started()
     });
     // Nothing records when a subscription went down, but nobody leaves one down for long.
     let is_recent = world.heard.is_some_and(|now| now.since(deploy.at) < UNATTENDED);
-    (member.is_down && has_never_started) || (member.is_about_replication && is_recent)
+    match world.membership(service) {
+        Some(member) if member.is_about_replication && is_recent => true,
+        // The log may have been read before PostgreSQL came up.
+        Some(member) if member.trouble.is_none() => has_never_started && world.state(&service.id).is_trouble(),
+        _ => has_never_started,
+    }
 }
 
 /// True if pgEdge's control plane deployed another build than a step had planned. The planned one has then not been tried.

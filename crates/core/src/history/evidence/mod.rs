@@ -5,6 +5,7 @@ mod journal;
 mod members;
 mod outages;
 mod provenance;
+mod replaced;
 pub(super) mod revisions;
 mod rolled_back;
 
@@ -12,6 +13,7 @@ pub use failed_builds::FailedBuilds;
 pub(crate) use members::fails_since_new_image;
 pub(crate) use outages::Outages;
 pub(crate) use provenance::{claimed_by, is_known_beside_journal};
+pub(crate) use replaced::was_replaced_by_choice;
 pub use rolled_back::{Reversal, RolledBack};
 
 use super::CandidateSource;

@@ -5,11 +5,11 @@ use crate::reference::commit::{DIGITS, agree, commit_in, is_id};
 use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
-const CREATED: &str = "org.opencontainers.image.created";
+pub(super) const CREATED: &str = "org.opencontainers.image.created";
 const REVISION: &str = "org.opencontainers.image.revision";
 const SOURCE: &str = "org.opencontainers.image.source";
 /// The beginning of 2013, when Docker was released. An earlier time is the fixed one of a reproducible build.
-const FIRST_TIME: Time = Time(1_356_998_400_000);
+pub const FIRST_TIME: Time = Time(1_356_998_400_000);
 
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Build {

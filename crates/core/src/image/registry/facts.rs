@@ -102,8 +102,17 @@ impl Facts {
     }
 
     /// Returns the digest that a reference names, if it alone was asked for.
-    pub(crate) fn head(&self, reference: &str) -> &Fact<Digest> {
+    pub fn head(&self, reference: &str) -> &Fact<Digest> {
         fact!(self, FactQuery::Digest(reference.into()), FactUpdate::Digest(_, fact, _) => fact)
+    }
+
+    /// Iterates over the tags of a repository that are known to name a digest.
+    pub(crate) fn tags_of_digest<'a>(&'a self, repository: &str, digest: &'a Digest) -> impl Iterator<Item = &'a str> {
+        let (first, beyond) = (format!("{repository}:"), format!("{repository};"));
+        let tag_start = first.len();
+        let heads = self.entries.range(FactQuery::Digest(first)..FactQuery::Digest(beyond));
+        let references = heads.filter_map(|(query, _)| query.reference());
+        references.filter(move |text| self.head(text).known() == Some(digest)).map(move |text| &text[tag_start..])
     }
 
     pub(in crate::image) fn date(&self, reference: &str) -> &Fact<Build> {

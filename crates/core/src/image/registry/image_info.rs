@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::LookupError;
-use crate::reference::{Digest, Platform};
+use crate::reference::{Digest, ImageRef, Platform};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -132,6 +132,12 @@ impl ImageInfo {
     pub fn note(&self, key: &str) -> Option<&str> {
         let found = self.annotations.get(key).or_else(|| self.config.labels.get(key));
         found.map(String::as_str).filter(|text| !text.trim().is_empty())
+    }
+
+    /// True for one of Docker's official images, also from a mirror. Docker rebuilds those, and their users cannot.
+    pub(crate) fn is_official(&self, image: &ImageRef) -> bool {
+        (image.host == "docker.io" && image.path.starts_with("library/"))
+            || self.annotations.keys().any(|key| key.starts_with("com.docker.official-images."))
     }
 
     /// Returns whether the image can start without a command from the service.

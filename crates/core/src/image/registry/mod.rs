@@ -6,6 +6,7 @@ mod fact_query;
 mod fact_update;
 mod facts;
 mod image_info;
+mod inherited_date;
 mod known_builds;
 pub(crate) mod lookup_diagnosis;
 mod lookup_error;
@@ -17,7 +18,7 @@ mod version_manifest;
 pub use base_image::BaseStatus;
 pub(crate) use base_image::base_verdict;
 pub(crate) use base_image::{BASE_DIGEST, Undecided, is_layered_on, names_base};
-pub use build::{Build, LocalImage, LocalOrigin, RunningBuild};
+pub use build::{Build, FIRST_TIME, LocalImage, LocalOrigin, RunningBuild};
 pub use fact_query::FactQuery;
 pub use fact_update::FactUpdate;
 pub use facts::Facts;
@@ -27,6 +28,7 @@ pub use image_info::{
     BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,
     Package, PackageList, PlatformPackages,
 };
+pub(crate) use inherited_date::has_inherited_date;
 pub use known_builds::builds_apart;
 pub use lookup_error::LookupError;
 use serde::{Deserialize, Serialize};

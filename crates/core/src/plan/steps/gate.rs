@@ -8,6 +8,7 @@ use crate::plan::{Step, StepAction};
 use crate::swarm::databases::control_plane::{OpenTask, ReplicationRule};
 use crate::swarm::databases::labelled::LabelledMember;
 use crate::swarm::databases::patroni::{MemberRule, MemberService, NEW_PRIMARY};
+use crate::swarm::safety_labels::BACKUP_LABEL;
 use crate::swarm::{NodeId, Probe, ProbeAnswer, ServiceId};
 use crate::text::{clean, join_names};
 use crate::time::span;
@@ -20,6 +21,7 @@ pub const STEADY_REPLICATION: Duration = Duration::from_secs(10);
 #[serde(tag = "gate", rename_all = "kebab-case")]
 pub enum PlannedGate {
     Pull(Pull),
+    Backup(Backup),
     /// One for each member of a Patroni cluster that the step stops.
     Patroni(MemberRule),
     /// The start of a member of a stopped Patroni cluster waits until the one that led last leads again.
@@ -48,6 +50,12 @@ pub struct Pull {
     pub is_required: bool,
 }
 
+/// The command in the label `pinnace.backup`, which runs before the change stops any task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backup {
+    pub timeout_seconds: u64,
+}
+
 /// The tasks that go first. The engine has no canary: it is made of an update policy with the longest delay, which replaces one
 /// batch and then waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,6 +72,11 @@ impl PlannedGate {
             Self::Patroni(rule) if rule.switches_over && step.via().is_some() => {
                 Some("the control plane switches the primary over; writes pause briefly".to_owned())
             }
+            Self::Backup(Backup { timeout_seconds }) => Some(format!(
+                "back up {} first: its `{BACKUP_LABEL}` command gets {}, by exec or in a helper service",
+                step.short_name(),
+                span(Duration::from_secs(*timeout_seconds))
+            )),
             Self::Cancel(_) => Some("cancel the control plane's task, and wait until it has ended".to_owned()),
             Self::Patroni(rule) if rule.switches_over => {
                 let name =
@@ -107,7 +120,7 @@ impl Step {
         self.gates.extend(gates);
         self.gates.sort_by_key(|gate| match gate {
             PlannedGate::Pull(_) | PlannedGate::Leader { .. } | PlannedGate::Cancel(_) => 0,
-            PlannedGate::Ready(_) => 1,
+            PlannedGate::Backup(_) | PlannedGate::Ready(_) => 1,
             PlannedGate::Patroni(_) => 2,
             PlannedGate::StepDown(_) | PlannedGate::Replication(_) => 3,
             PlannedGate::Probe(_) => 4,
@@ -117,6 +130,10 @@ impl Step {
 
     pub fn pull(&self) -> Option<&Pull> {
         self.gates.iter().find_map(|gate| if let PlannedGate::Pull(pull) = gate { Some(pull) } else { None })
+    }
+
+    pub fn backup(&self) -> Option<Backup> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Backup(backup) = gate { Some(*backup) } else { None })
     }
 
     pub fn members(&self) -> impl Iterator<Item = &MemberRule> {
@@ -168,6 +185,8 @@ impl Step {
 pub enum GateWait {
     #[display("pulling on {}; {} of {all} done", join_names(open, 4), all - open.len())]
     Pulls { open: Vec<String>, all: usize },
+    #[display("its backup command is running")]
+    Backup,
     /// What a cluster lacks, as its members say.
     #[display("{_0}")]
     Cluster(String),

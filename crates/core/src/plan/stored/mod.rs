@@ -80,6 +80,8 @@ pub(super) struct Unit {
     no_way_back: Option<super::NoWayBack>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     rebuilt: Option<Box<super::Rebuilt>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    versions: Option<Box<super::TagVersions>>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     keeps_build: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -158,7 +160,9 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
     let asks_control_plane = |gate: &PlannedGate| matches!(gate, PlannedGate::Replication(_) | PlannedGate::Cancel(_));
     let is_guarded_request = step.via().is_some_and(|request| request.first.is_some() || step.member_rule().is_some());
-    if is_guarded_request || step.gates.iter().any(asks_control_plane) {
+    if step.backup().is_some() {
+        super::BACKUP_VERSION
+    } else if is_guarded_request || step.gates.iter().any(asks_control_plane) {
         super::REPLICATION_VERSION
     } else if step.finishes_update() {
         super::FINISH_VERSION
@@ -276,6 +280,7 @@ impl From<&Step> for Unit {
                 changes_data: image.changes_data,
                 no_way_back: image.no_way_back,
                 rebuilt: image.rebuilt.clone(),
+                versions: image.versions.clone(),
                 parts: image.parts.clone(),
                 pace: image.pace,
                 care: Care { health_check: image.health_check, ..common.care },
@@ -326,6 +331,7 @@ impl TryFrom<Unit> for Step {
                 changes_data: unit.changes_data,
                 no_way_back: unit.no_way_back,
                 rebuilt: unit.rebuilt,
+                versions: unit.versions,
                 parts: unit.parts,
                 rewrite: unit.rewrite,
                 pace: unit.pace,

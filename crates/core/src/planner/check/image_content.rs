@@ -109,6 +109,7 @@ pub(crate) fn outdated(
     let (BaseStatus::Outdated { name, since, now }, _) = base_verdict(about, named, facts) else { return None };
     let since = since.map(|at| format!(" (built {})", at.date(0))).unwrap_or_default();
     let message = format!("{} is built on an older {name}, which is now @{}{since}", image.short(false), now.short());
-    let hint = format!("rebuild it on {name}, then pin the new tag");
+    let hint =
+        if about.is_official(image) { String::new() } else { format!("rebuild it on {name}, then pin the new tag") };
     Some(FindingWithoutSubject::new(Severity::Info, Code::BaseOutdated, message, hint))
 }

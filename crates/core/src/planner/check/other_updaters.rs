@@ -9,9 +9,6 @@ use crate::text::command::Command;
 use crate::text::{Hint, quoted};
 use crate::timeline::SCHEDULER_LABEL;
 
-/// The label by which a service opts out of Gantry, unless that has other filters.
-const GANTRY_EXCLUDED: &str = "gantry.services.excluded";
-
 #[derive(Clone, Copy, PartialEq, Eq, derive_more::Display)]
 enum Updater {
     Shepherd,
@@ -34,8 +31,8 @@ impl Updater {
         }
     }
 
-    fn spares(self, service: &Service) -> bool {
-        self == Self::Gantry && service.label(GANTRY_EXCLUDED) == Some("true")
+    fn covers(self, updater: &Service, service: &Service) -> bool {
+        updater.names.updater_scope.clone().unwrap_or_default().covers(service, self == Self::Gantry)
     }
 }
 
@@ -79,7 +76,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         if kept.digest.is_none() || named.is_none() || named == kept.digest {
             continue;
         }
-        for (kind, updater) in updaters.iter().filter(|(kind, _)| !kind.spares(service)) {
+        for (kind, updater) in updaters.iter().filter(|(kind, updater)| kind.covers(updater, service)) {
             let message = format!(
                 "{kind} ({}) may undo a rollback to the earlier build of `{}`",
                 updater.name,

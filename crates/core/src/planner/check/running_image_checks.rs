@@ -107,7 +107,8 @@ pub(crate) fn is_described(image: &str, facts: &Facts) -> bool {
 /// Returns the name of the base image, if the image of a service is known to be built on an older build of it.
 pub fn old_base(image: &str, facts: &Facts) -> Option<String> {
     let image = ImageRef::parse(image).ok()?;
-    let (status, _) = base_verdict(about_running(&image, facts)?, facts.base_of(&image), facts);
+    let about = about_running(&image, facts).filter(|about| !about.is_official(&image))?;
+    let (status, _) = base_verdict(about, facts.base_of(&image), facts);
     if let BaseStatus::Outdated { name, .. } = status { Some(name) } else { None }
 }
 

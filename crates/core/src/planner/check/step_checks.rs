@@ -181,15 +181,13 @@ fn overwritten(
         None if is_of_manifest() => "may undo",
         _ => "undoes",
     };
+    let when = match &managed.unreachable[..] {
+        [] => "afterwards, ".to_owned(),
+        hosts => format!("once its server on {} is back, ", join_names(hosts, NAMED)),
+    };
     let hint = match input.goal {
         Goal::Pins { .. } => Flag::ViaControlPlane + " makes it last",
-        _ => {
-            let when = match &managed.unreachable[..] {
-                [] => "afterwards, ".to_owned(),
-                hosts => format!("once its server on {} is back, ", join_names(hosts, NAMED)),
-            };
-            Hint::from(when) + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last"
-        }
+        _ => Hint::from(when) + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last",
     };
     let message = format!("the control plane's next task {undoes} this change");
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))

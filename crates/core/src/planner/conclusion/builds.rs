@@ -1,17 +1,19 @@
 //! The notes on the two builds of a step: which is the older one, what a tag has moved to, and where their commits are compared.
 
+use crate::history::tag_versions;
 use crate::image::direction::older_by;
 use crate::image::registry::tags::CommitTags;
 use crate::image::registry::{Build, Fact, FactQuery, FactSource, builds_apart};
 use crate::image::version_tags::VersionTags;
-use crate::plan::{BuildFace, Note};
+use crate::plan::{BuildFace, ImageStep, Note, TagVersions};
 use crate::planner::{Draft, Inputs};
 use crate::reference::commit::names_version;
 use crate::reference::tag::constancy;
-use crate::reference::{ImageRef, apart, short};
+use crate::reference::{ImageRef, apart, short, without_digest};
 
 /// `goes_back` is set for the return to what a service had, which is expected to be older.
-pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str, &str), goes_back: bool) -> Vec<Note> {
+pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep, goes_back: bool) -> Vec<Note> {
+    let (from, to) = (&step.from.image, &step.to.image);
     let (Ok(from), Ok(to)) = (ImageRef::parse(from), ImageRef::parse(to)) else { return Vec::new() };
 
     if from == to {
@@ -28,7 +30,10 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str
     want_builds(input, draft, (&from, &to), goes_back);
 
     let mut notes = Vec::from_iter(newest_of_sample(input, &from, &to).filter(|_| !goes_back));
-    let versions = if input.is_rollback() { None } else { versions_behind_tag(input, draft, &from, &to) };
+    // The step's own row shows two versions that differ.
+    let has_versions_in_row = step.versions.as_ref().is_some_and(|versions| versions.ends().is_some());
+    let versions = step.versions.as_ref().filter(|_| !input.is_rollback() && !has_versions_in_row);
+    let versions = versions.map(|versions| Note::TagMoved(versions.describe(to.tag_or_latest())));
     let builds = builds_apart(
         [&from, &to].into_iter().filter(|image| image.names_one_build()).map(|image| image.text.as_str()),
         input.facts,
@@ -44,8 +49,9 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&str
     if let Some((by, age)) = older_by(&from, &to, input.facts).zip(face(new).age).filter(|_| !goes_back) {
         notes.push(Note::OlderBuild { name: apart(&to.text, &from.text).0, age, by });
     }
-    let has_moved =
-        from.without_digest() == to.without_digest() && (face(old).commit, old.time) != (face(new).commit, new.time);
+    let has_moved = !has_versions_in_row
+        && from.without_digest() == to.without_digest()
+        && (face(old).commit, old.time) != (face(new).commit, new.time);
     notes.extend(
         versions
             .or_else(|| has_moved.then(|| Note::BuildMoved { tag: short(&to.text), from: face(old), to: face(new) })),
@@ -98,15 +104,20 @@ fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef
     }
 }
 
-/// Notes the versions behind a tag that has moved.
-fn versions_behind_tag(input: &Inputs<'_>, draft: &mut Draft<'_>, from: &ImageRef, to: &ImageRef) -> Option<Note> {
-    let (old, new) = (from.digest.as_ref()?, input.facts.digest(&to.text)?);
-    let is_served = input.facts.image(to.without_digest()).known().is_some();
-    if from.without_digest() != to.without_digest() || !constancy(to.tag.as_ref()?).floats() || !is_served {
-        return None;
+/// Finds the versions behind two builds of one moving tag. A rollback waits for no lookup of them.
+pub(super) fn versions(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep) -> Option<Box<TagVersions>> {
+    let (facts, from) = (input.facts, ImageRef::parse(&step.from.image).ok()?);
+    let tag = from.without_digest();
+    let new = facts.digest(&step.to.image).filter(|_| without_digest(&step.to.image) == tag)?;
+    let found = tag_versions(input.world, facts, input.world.services.get(&step.service)?, &from, &new);
+
+    let has_moved = from.digest.as_ref()? != &new && constancy(from.tag.as_ref()?).floats();
+    let is_complete = found.as_ref().is_some_and(|found| found.from.is_some() && found.to.is_some());
+    if has_moved && !is_complete && !input.is_rollback() && facts.image(tag).known().is_some() {
+        draft.want(input, FactQuery::Tags(from.repository().to_owned()));
+        if let Some(tags) = facts.tags(from.repository()).known() {
+            draft.want_all(input, VersionTags::of(&from, &tags.names).queries(facts));
+        }
     }
-    draft.want(input, FactQuery::Tags(to.repository().to_owned()));
-    let versions = VersionTags::of(to, &input.facts.tags(to.repository()).known()?.names);
-    draft.want_all(input, versions.queries(old, &new, input.facts));
-    versions.describe(old, &new, input.facts).map(Note::TagMoved)
+    found.map(Box::new)
 }

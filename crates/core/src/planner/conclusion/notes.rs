@@ -44,14 +44,13 @@ pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[boo
             let is_rollback = !input.spreads() && step.image().is_some_and(|image| image.pace.is_some());
             step.note(Note::Delay { is_rollback, each, waits, least, whole_change: total });
         }
+        if let Some(image) = step.image_mut() {
+            image.versions = super::builds::versions(input, draft, image);
+        }
         if let Some(image) = step.image() {
             let goes_back = (input.is_rollback() && step.action == StepAction::Rollback) || input.restores_release();
             let notes = builds.entry((image.from.image.clone(), image.to.image.clone(), goes_back));
-            step.add_notes(
-                notes
-                    .or_insert_with_key(|(from, to, _)| super::builds::notes(input, draft, (from, to), goes_back))
-                    .clone(),
-            );
+            step.add_notes(notes.or_insert_with(|| super::builds::notes(input, draft, image, goes_back)).clone());
         }
         let service = input.service(step).map(|service| draft.subject(service));
         step.seconds = (!unknown.contains(&step.name)).then(|| estimate(step, service, input.world).as_secs());

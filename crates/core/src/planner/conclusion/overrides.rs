@@ -10,7 +10,7 @@ use crate::text::command::Flag;
 
 /// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
 /// record.
-pub const GUESSES: [Code; 7] = [
+pub const GUESSES: [Code; 8] = [
     Code::DatabaseReplicas,
     Code::DatabaseStartFirst,
     Code::MajorJump,
@@ -18,6 +18,7 @@ pub const GUESSES: [Code; 7] = [
     Code::ClusterNotWhole,
     Code::NoReplicaStreams,
     Code::DcsDown,
+    Code::NoBackup,
 ];
 
 pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {

@@ -20,7 +20,7 @@ use crate::{pinning, pins};
 impl Goal {
     /// Returns the edit of the pins in force that an update of a refresh is; `None` for any other goal.
     pub fn as_edit(&self, world: &World) -> Option<Self> {
-        let Self::Refresh { group, images } = self else { return None };
+        let Self::Refresh { group, images, .. } = self else { return None };
         let in_force = world.pins(group).ok().flatten().unwrap_or_default();
         Some(pinning::goal(world, group, in_force, images.iter().map(|(name, image)| (name.as_str(), image.as_str()))))
     }

@@ -1,5 +1,6 @@
 //! The second stage: the steps get their order and their gates.
 
+mod backups;
 mod clients;
 pub(super) mod database_members;
 mod graph;
@@ -28,6 +29,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     no_way_back::mark_one_way_updates(input, draft);
     kept_builds::keep_local_builds(input, draft);
     precautions::add_precautions(input, draft);
+    backups::back_up_first(input, draft);
     patroni::guard_members(input, draft);
     patroni_start::start_members(input, draft);
     replication::guard_database(input, draft);

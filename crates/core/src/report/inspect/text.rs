@@ -146,10 +146,12 @@ impl InspectionInput<'_> {
             }
             BaseStatus::Outdated { name, since, now: newer } => {
                 let since = since.map(|at| format!(" since {}", moment(at, now, offset))).unwrap_or_default();
-                vec![
-                    toned(LineTone::Warn, "base", format!("{name}, out of date{since}: it is @{} now", newer.short())),
-                    toned(LineTone::Quiet, "", format!("rebuild the image on {name} to update it")),
-                ]
+                let state = format!("{name}, out of date{since}: it is @{} now", newer.short());
+                let mut lines = vec![toned(LineTone::Warn, "base", state)];
+                if !self.shown().is_ok_and(|about| about.is_official(self.image)) {
+                    lines.push(toned(LineTone::Quiet, "", format!("rebuild the image on {name} to update it")));
+                }
+                lines
             }
         }
     }

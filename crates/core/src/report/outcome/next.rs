@@ -47,7 +47,9 @@ impl EndedChange<'_> {
         let mut next = Vec::new();
         let failed =
             self.progress.steps.iter().position(|step| step.failure.is_some()).filter(|_| verdict != Verdict::Done);
-        next.extend(failed.filter(|at| !plan.steps[*at].verifies()).map(|at| self.see_cause(at)));
+        // A service whose backup has failed is healthy and unchanged, so there is no cause to look up.
+        let lacks_backup = |at: usize| plan.steps[at].backup().is_some() && self.progress.steps[at].is_refused;
+        next.extend(failed.filter(|at| !plan.steps[*at].verifies() && !lacks_backup(*at)).map(|at| self.see_cause(at)));
 
         if self.can_be_undone() && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
             let is_drain = plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain));

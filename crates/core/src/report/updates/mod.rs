@@ -4,6 +4,7 @@
 //! Build times and base images need requests that Docker Hub counts. They are asked for where the caller wants details, and where
 //! nothing else orders the builds and the registry counts no pulls.
 
+mod moved_tag;
 mod newer_builds;
 mod newer_tags;
 mod obstacle;
@@ -20,28 +21,27 @@ pub use self::rule::UpdateRule;
 use crate::history::RolledBack;
 use crate::history::rebuilt::local_name;
 use crate::image::registry::tags::{CommitTags, DateReach};
-use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, Tags, builds_apart};
+use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, Tags};
 use crate::image::version_tags::VersionTags;
-use crate::plan::Rebuilt;
+use crate::plan::{Rebuilt, TagVersions};
 use crate::planner::check::data_step::named_product;
 use crate::planner::check::running_image_checks;
 use crate::reference::commit::{DIGITS, shortened};
 use crate::reference::product::release_lines::{changes_data, is_one_way};
-use crate::reference::tag::constancy;
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::safety_labels::UPDATE_LABEL;
 use crate::swarm::{GroupKey, Service, ServiceId, is_postgres};
 use crate::time::{Time, age};
 use crate::world::World;
 
-/// The most newer versions whose ages are read together, to find one that is old enough.
-const AGED: usize = 30;
-
 pub const OLD_BASE: &str = "its base image is outdated";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
     pub level: Level,
+    /// The size of the step. That is `level`, except for a moving tag whose two versions are known.
+    pub size: Level,
+    pub versions: Option<TagVersions>,
     pub tag: String,
     /// The repository with the tag.
     pub image: String,
@@ -69,6 +69,8 @@ impl Offer {
         let commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
         Self {
             level,
+            size: level,
+            versions: None,
             tag: tag.to_owned(),
             image,
             digest: build.map(|build| build.digest.clone()),
@@ -78,6 +80,11 @@ impl Offer {
             changes_data: false,
             is_one_way: false,
         }
+    }
+
+    /// True if a moving tag has moved on to another major version. No tag asks for that, so only a pin takes it.
+    pub(crate) fn crosses_major(&self) -> bool {
+        self.level == Level::Digest && self.size == Level::Major
     }
 
     /// Returns its tag in short form, or `moved` for the one that runs.
@@ -106,6 +113,9 @@ pub struct Outdated {
     pub offer_notes: Vec<String>,
     /// The cheap queries that would show the versions behind a moved tag.
     pub version_queries: Vec<FactQuery>,
+    /// Further queries for the version that runs, which a refresh needs to rule out a new major version.
+    old_version_queries: Vec<FactQuery>,
+    pub(crate) versions: Option<TagVersions>,
     /// The queries for the dates without which nothing tells its builds apart.
     pub date_queries: BTreeSet<FactQuery>,
     pub unread: BTreeSet<Unread>,
@@ -134,6 +144,8 @@ pub enum Unread {
 pub struct Survey {
     images: BTreeMap<String, SurveyedTags>,
     pub reach: DateReach,
+    /// The largest update that the caller could take. No ages are read for larger ones.
+    pub most: Option<Level>,
 }
 
 #[derive(Clone, Debug)]
@@ -201,14 +213,14 @@ impl Survey {
         if !row.note_rebuilt(subject) {
             row.note_moved(subject);
         }
-        let reach = self.reach;
+        let (reach, most) = (self.reach, self.most);
         match facts.tags(image.repository()) {
             Fact::Known { value: tags, .. } => {
                 let surveyed = self.surveyed(&image, tags, facts);
-                row.note_versions(&image, surveyed, facts);
+                row.ask_for_versions(&image, surveyed, facts);
                 match &surveyed.newer {
                     _ if surveyed.commits.form.is_some() => row.note_later_commit(subject, &surveyed.commits, reach),
-                    Ok(newer) => row.note_newer(subject, newer),
+                    Ok(newer) => row.note_newer(subject, newer, most),
                     // What a moving name stands for is all that can be newer.
                     Err(_) if row.moved.is_some() && is_moving_name(&image, facts) => {}
                     Err(why) => row.unknown = Some(why.clone()),
@@ -252,65 +264,9 @@ impl Outdated {
         self.commit = build.and_then(|build| build.commit_beside(tag)).map(str::to_owned);
     }
 
-    fn note_moved(&mut self, subject: Subject<'_>) {
-        let Subject { service, image, world, facts, .. } = subject;
-        let (tag, text) = (image.tag_or_latest(), image.without_digest());
-        let Some(running) = &image.digest else {
-            return self.notes.push("not checked for a new build: it was deployed without a digest".to_owned());
-        };
-        let is_part = |now: &Digest| {
-            facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
-        };
-        match facts.head(text) {
-            Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),
-            Fact::Known { value: now, .. } => {
-                self.moved = Some(true);
-                let new = image.pinned(now);
-                let builds = builds_apart([image.text.as_str(), &new], facts);
-                self.set_build(builds.get(&image.text), tag);
-                let name = format!("what `{tag}` names now");
-                let nodes = world.candidates(service);
-                let is_same = builds.get(&image.text).zip(builds.get(&new)).is_some_and(|(old, new)| {
-                    !nodes.is_empty() && nodes.iter().all(|node| old.is_same_for(new, &node.platform))
-                });
-                let offer = Offer {
-                    digest: Some(now.clone()),
-                    ..Offer::new(Level::Digest, tag, text.to_owned(), builds.get(&new))
-                };
-                if is_same {
-                    self.notes.push(format!("{name} is the same image on its nodes"));
-                } else if self.clears(subject, &name, &offer, builds.get(&new)) {
-                    self.date_queries.extend(Build::queries([image.text.as_str(), &new], facts));
-                    self.offers.push(offer);
-                }
-            }
-            Fact::Failed { why, .. } => {
-                self.has_failed |= *why != LookupError::NotFound;
-                self.notes.push(why.sentence(&image.host, &format!("tag `{tag}` any more")));
-            }
-            Fact::Unknown | Fact::Pending => {}
-        }
-    }
-
-    fn note_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
-        if self.moved == Some(true)
-            && constancy(image.tag_or_latest()).floats()
-            && let Some((old, new)) = image.digest.as_ref().zip(facts.head(image.without_digest()).known())
-        {
-            let versions = surveyed.versions.get_or_insert_with(|| VersionTags::of(image, &surveyed.tags.names));
-            self.version_queries = versions.queries(old, new, facts);
-            self.offer_notes.extend(versions.describe(old, new, facts));
-        }
-    }
-
-    fn note_newer(&mut self, subject: Subject<'_>, newer: &NewerTags) {
+    fn note_newer(&mut self, subject: Subject<'_>, newer: &NewerTags, most: Option<Level>) {
         let Subject { service, image, facts, .. } = subject;
         let product = named_product(service, image);
-        if self.rule.min_age.is_some() {
-            let texts: Vec<String> =
-                newer.all.iter().take(AGED).map(|(_, tag)| format!("{}:{tag}", image.repository())).collect();
-            self.date_queries.extend(Build::queries(texts.iter().map(String::as_str), facts));
-        }
         // pgEdge pushes builds before it has tested and listed them.
         let manifest = facts.versions().known().filter(|_| is_postgres(service));
         let is_unlisted = |tag: &str| {
@@ -321,12 +277,20 @@ impl Outdated {
             self.notes.push(format!("{tag} is not in pgEdge's version manifest"));
         }
         for level in [Level::Patch, Level::Minor, Level::Major] {
-            for (_, tag) in newer.all.iter().filter(|(its, tag)| *its == level && !is_unlisted(tag)) {
-                let text = format!("{}:{tag}", image.repository());
+            let tags = newer.all.iter().filter(|(its, tag)| *its == level && !is_unlisted(tag));
+            let texts = tags.map(|(_, tag)| (tag, format!("{}:{tag}", image.repository())));
+            let may_be_taken = most.into_iter().chain(self.rule.most).all(|most| level <= most);
+            for (passed, (tag, text)) in texts.clone().enumerate() {
                 let build = Build::of(&text, facts);
                 let offer = Offer::new(level, tag, text.clone(), build.as_ref());
-                let offer = Offer { digest: facts.digest(&text).or(offer.digest), ..offer };
+                let mut offer = Offer { digest: facts.digest(&text).or(offer.digest), ..offer };
+                self.doubt_date(&mut offer, facts);
                 if self.clears(subject, tag, &offer, build.as_ref()) {
+                    if self.rule.min_age.is_some() && self.rule.hold().is_none() && may_be_taken && build.is_none() {
+                        // Each round reads as many as were too young before, so a long series takes few rounds.
+                        let next: Vec<String> = texts.skip(passed).take(passed.max(1)).map(|(_, text)| text).collect();
+                        self.date_queries.extend(Build::queries(next.iter().map(String::as_str), facts));
+                    }
                     let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
                     let is_same = image.digest.is_some() && image.digest == facts.digest(&text);
                     let is_one_way = !is_same
@@ -374,6 +338,7 @@ impl Outdated {
         all.extend(self.rule.mistakes.iter().map(|mistake| format!("{}; {}", mistake.why, mistake.hint)));
         all.extend(self.restraint(Level::Minor));
         all.extend_from_slice(&self.offer_notes);
+        all.extend(self.major_move().map(|_| "a refresh takes no new major version".to_owned()));
         all.extend_from_slice(&self.notes);
         all
     }
@@ -382,27 +347,44 @@ impl Outdated {
         self.offers.iter().find(|offer| offer.level == level)
     }
 
-    /// Returns the largest offer up to a level that leaves the data alone.
+    /// Iterates over the offers up to a level that leave the data alone, the largest first. A moving tag asks for whatever version
+    /// it names, so the level does not limit it.
+    fn safe_offers(&self, most: Level) -> impl Iterator<Item = &Offer> {
+        self.offers
+            .iter()
+            .rev()
+            .filter(move |offer| offer.level <= most && !offer.risks_data() && !offer.crosses_major())
+    }
+
     pub fn best(&self, most: Level) -> Option<&Offer> {
-        self.offers.iter().rfind(|offer| offer.level <= most && !offer.risks_data())
+        self.safe_offers(most).next()
     }
 
     /// Returns the best offer that its labels allow, but for an age that is not known yet.
     pub fn allowed(&self, most: Level) -> Option<&Offer> {
-        self.best(most.min(self.rule.most.unwrap_or(most))).filter(|_| self.rule.hold().is_none())
+        let is_allowed = |offer: &&Offer| self.rule.most.is_none_or(|limit| offer.size <= limit);
+        self.safe_offers(most).find(is_allowed).filter(|_| self.rule.hold().is_none())
     }
 
     /// Says that a label keeps it below its best offer.
     pub(crate) fn restraint(&self, most: Level) -> Option<String> {
         let (limit, best) = (self.rule.most?, self.best(most)?);
-        (best.level > limit).then(|| format!("{} is beyond the label `{UPDATE_LABEL}={}`", best.tag, limit.label()))
+        (best.size > limit).then(|| format!("{} is beyond the label `{UPDATE_LABEL}={}`", best.name(), limit.label()))
     }
 
-    /// Says why its labels keep an offer up to a level from it.
+    /// Returns the offer of a moving tag that has reached a new major version, and says so.
+    pub(crate) fn major_move(&self) -> Option<(&Offer, String)> {
+        let offer = self.offers.iter().find(|offer| offer.crosses_major())?;
+        let (old, new) = offer.versions.as_ref()?.ends()?;
+        Some((offer, format!("`{}` moved from {old} to {new}, a new major version", offer.tag)))
+    }
+
+    /// Says why its labels, or a new major version, keep an offer up to a level from it.
     pub fn label_remarks(&self, most: Level) -> Vec<String> {
         let hold = self.rule.hold().map(|hold| hold.why);
         let age = self.allowed(most).and_then(|offer| self.lacks_age(offer));
-        hold.into_iter().chain(self.restraint(most)).chain(age).collect()
+        let major = self.major_move().map(|(_, why)| why);
+        hold.into_iter().chain(self.restraint(most)).chain(major).chain(age).collect()
     }
 
     /// Lists the tags up to a level that need a backup first, each with the reason.
@@ -425,8 +407,9 @@ impl Outdated {
 
     /// Returns the queries for the build times of its image and of these offers, and for its base image. More can follow an answer.
     pub fn detail_queries<'a>(&'a self, offers: impl Iterator<Item = &'a Offer>, facts: &Facts) -> BTreeSet<FactQuery> {
-        let mut wants = running_image_checks::wants_of(&self.image, facts);
+        let (mut wants, mut has_moved_tag) = (running_image_checks::wants_of(&self.image, facts), false);
         for offer in offers {
+            has_moved_tag |= offer.level == Level::Digest;
             let about = ImageRef::parse(&offer.image).ok().zip(facts.digest(&offer.image));
             wants.insert(about.map_or_else(
                 || FactQuery::Image(offer.image.clone()),
@@ -434,6 +417,10 @@ impl Outdated {
             ));
         }
         wants.retain(|query| !crate::image::registry::is_answered(query, facts));
+        // The image may state its version, which saves these requests.
+        if wants.is_empty() && has_moved_tag {
+            wants.extend(self.old_version_queries.iter().cloned());
+        }
         wants
     }
 }

@@ -30,6 +30,23 @@ impl Level {
         ["digest", "patch", "minor", "major", "commit"][self as usize]
     }
 
+    /// Returns the size of the step between two versions of an image; `None` if the second is the older one.
+    pub(super) fn between(image: &ImageRef, old: &str, new: &str) -> Option<Self> {
+        let Some((old, new)) = Release::parse(old).zip(Release::parse(new)) else { return Some(Self::Digest) };
+        // A date says nothing about a version number, as when one comes from a tag and the other from a label.
+        if (old.scheme == TagScheme::Date) != (new.scheme == TagScheme::Date) {
+            return Some(Self::Digest);
+        }
+        let image = ImageRef { tag: Some(old.version.to_string()), ..image.clone() };
+        let (lines, (_, from), (_, to)) = (ReleaseLines::of(&image, &old.version), old.shape(), new.shape());
+        match new.version.compare(&old.version) {
+            Ordering::Less => None,
+            Ordering::Equal => Some(Self::Digest),
+            Ordering::Greater if is_timestamp(&old, lines) => Some(Self::Patch),
+            Ordering::Greater => Some(level(lines, &from, &to)),
+        }
+    }
+
     /// Returns the level of a change in this number of a version.
     fn of_number(at: usize) -> Self {
         [Self::Major, Self::Minor].get(at).copied().unwrap_or(Self::Patch)
@@ -83,7 +100,7 @@ impl NewerTags {
 
     fn by_form(image: &ImageRef, running: &Release, tags: &[String]) -> Result<Self, String> {
         let (lines, (shape, old)) = (ReleaseLines::of(image, &running.version), running.shape());
-        let is_timestamp = running.scheme == TagScheme::Date && old.version.len() == 1 && !lines.is_version();
+        let is_timestamp = is_timestamp(running, lines);
         let is_welcome = |new: &[u64]| !lines.is_short_lived(new) || lines.is_short_lived(&old.version);
         let (mut newer, mut others, mut has_kin) = (Vec::new(), Vec::new(), false);
         let ((names, bundled), mut suffixed) = (running.bundled(), Vec::new());
@@ -139,6 +156,10 @@ impl NewerTags {
     }
 }
 
+fn is_timestamp(release: &Release, lines: ReleaseLines) -> bool {
+    release.scheme == TagScheme::Date && release.shape().1.version.len() == 1 && !lines.is_version()
+}
+
 fn level(lines: ReleaseLines, old: &Place, new: &Place) -> Level {
     let of_version = first_difference(&old.version, &new.version).map(|at| match at {
         1 if lines.second_is_fix(old.version[0]) => Level::Patch,
@@ -175,6 +196,23 @@ mod tests {
         };
         let wrong: Vec<_> = rows.iter().filter(is_wrong).map(|row| &row["current"]).collect();
         assert_eq!(wrong, ["1.2.2"], "only its age shows a stray tag");
+    }
+
+    #[test]
+    fn the_versions_behind_a_moving_tag_decide_its_level() {
+        for (image, old, new, expected) in [
+            ("traefik:latest", "v2.11.2", "3.6.12", Some(Level::Major)),
+            ("redis:7", "7.2.5", "7.4.1", Some(Level::Minor)),
+            ("redis:7", "7.2.5", "7.2.6-bookworm", Some(Level::Patch)),
+            ("redis:7", "7.2.5", "7.2.5", Some(Level::Digest)),
+            ("postgres:16", "16.4", "16.6", Some(Level::Patch)),
+            ("postgres:latest", "16.4", "17.0", Some(Level::Major)),
+            ("app:latest", "20260109", "20270201", Some(Level::Patch)),
+            ("app:latest", "20260109", "3.1.0", Some(Level::Digest)),
+            ("app:latest", "3.0.1", "2.11.9", None),
+        ] {
+            assert_eq!(Level::between(&ImageRef::parse(image).unwrap(), old, new), expected, "{image} {old} {new}");
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::{Level, Offer, Outdated, UpdateRule};
 use crate::history::RolledBack;
-use crate::image::registry::{Build, FactQuery, Facts, is_answered};
+use crate::image::registry::{Build, FactQuery, Facts, has_inherited_date, is_answered};
 use crate::reference::{Digest, ImageRef, Platform};
 use crate::swarm::safety_labels::MIN_AGE_LABEL;
 use crate::swarm::{Node, Service, ServiceMode, admits};
@@ -45,10 +45,23 @@ impl Outdated {
             let query = FactQuery::Digest(offer.image.clone());
             self.date_queries.extend((!is_answered(&query, subject.facts)).then_some(query));
         }
-        let text = format!("{name} {why}");
+        self.pass_over(offer, obstacle, format!("{name} {why}"));
+        false
+    }
+
+    pub(super) fn pass_over(&mut self, offer: &Offer, obstacle: Obstacle, text: String) {
         self.notes.push(text.clone());
         self.passed_over.push(PassedOver { offer: offer.clone(), obstacle, text });
-        false
+    }
+
+    /// Takes its build time from an offer that has only inherited it, if a label asks for an age.
+    pub(super) fn doubt_date(&mut self, offer: &mut Offer, facts: &Facts) {
+        let about = || facts.image_info(&ImageRef::parse(&offer.image).ok()?.by_digest(offer.digest.as_ref()?)).known();
+        let Some(about) = self.rule.min_age.and_then(|_| about()) else { return };
+        match has_inherited_date(about, facts) {
+            Ok(is_inherited) => offer.built = offer.built.filter(|_| !is_inherited),
+            Err(query) => drop(self.date_queries.insert(query)),
+        }
     }
 
     fn obstacle(&self, subject: Subject<'_>, offer: &Offer, build: Option<&Build>) -> Option<(Obstacle, String)> {
@@ -89,7 +102,11 @@ impl Offer {
 
     /// Returns what a sentence calls it.
     pub(crate) fn name(&self) -> String {
-        if self.level == Level::Digest { format!("the new build of {}", self.tag) } else { self.word() }
+        match self.versions.as_ref().and_then(|versions| versions.ends()) {
+            Some((_, version)) => format!("{} ({version})", self.tag),
+            None if self.level == Level::Digest => format!("the new build of {}", self.tag),
+            None => self.word(),
+        }
     }
 }
 

@@ -13,8 +13,8 @@ const LEVELS: [Level; 3] = [Level::Digest, Level::Patch, Level::Minor];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpdateRule {
-    /// Set by the value `hold`.
-    is_on_hold: bool,
+    /// The label that allows no update, as `KEY=VALUE`.
+    holding_label: Option<String>,
     pub(crate) most: Option<Level>,
     pub(crate) min_age: Option<Duration>,
     /// The labels that are not understood.
@@ -26,9 +26,11 @@ impl UpdateRule {
         let has_limit = |word: &str| {
             service.safety_label(UPDATE_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(word))
         };
+        // pinnace's own label wins, so that a service can move over from the other updater.
+        let exclusion = service.exclusion().filter(|_| service.safety_label(UPDATE_LABEL).is_none());
         let holding = mistakes(service).into_iter().filter(|mistake| mistake.holds_updates);
         Self {
-            is_on_hold: has_limit(HOLD),
+            holding_label: has_limit(HOLD).then(|| format!("{UPDATE_LABEL}={HOLD}")).or(exclusion),
             most: LEVELS.into_iter().find(|level| has_limit(level.label())),
             min_age: service.safety_label(MIN_AGE_LABEL).and_then(|value| duration::read(value).ok()),
             mistakes: holding.map(|mistake| mistake.problem).collect(),
@@ -40,7 +42,7 @@ impl UpdateRule {
     pub(crate) fn with(mut self, other: Self) -> Self {
         self.mistakes.extend(other.mistakes);
         Self {
-            is_on_hold: self.is_on_hold || other.is_on_hold,
+            holding_label: self.holding_label.or(other.holding_label),
             most: self.most.into_iter().chain(other.most).min(),
             min_age: self.min_age.max(other.min_age),
             mistakes: self.mistakes,
@@ -49,8 +51,8 @@ impl UpdateRule {
 
     /// Says why it allows no update at all.
     pub fn hold(&self) -> Option<Problem> {
-        let by_label = || Problem::new(format!("the label `{UPDATE_LABEL}={HOLD}` allows no update"), "");
-        self.mistakes.first().cloned().or_else(|| self.is_on_hold.then(by_label))
+        let by_label = |label| Problem::new(format!("the label `{label}` allows no update"), "");
+        self.mistakes.first().cloned().or_else(|| self.holding_label.as_ref().map(by_label))
     }
 }
 
@@ -79,6 +81,16 @@ mod tests {
             ("pinnace.probe", "tcp://:80", false, None, None),
             ("pinnace.min-ag", "3d", true, None, None),
             ("com.example.update", "hold", false, None, None),
+            ("gantry.services.excluded", "true", true, None, None),
+            ("gantry.services.excluded", "false", false, None, None),
+            ("com.centurylinklabs.watchtower.enable", "False", true, None, None),
+            ("com.centurylinklabs.watchtower.enable", "true", false, None, None),
+            ("com.centurylinklabs.watchtower.monitor-only", "true", true, None, None),
+            ("pinnace.backup", "dump", false, None, None),
+            ("pinnace.backup", " ", true, None, None),
+            ("pinnace.bakup", "dump", true, None, None),
+            ("pinnace.backup-timeout", "1h", false, None, None),
+            ("pinnace.backup-timeout", "soon", true, None, None),
         ] {
             let mut service = sample::service("web", "r.io/web:1");
             service.labels.insert(key.into(), value.into());

@@ -31,6 +31,8 @@ pub enum CommandAnswer {
     Exit(i64),
     #[display("has no task to run in")]
     NoTask,
+    #[display("did not end within {}", crate::time::span(*_0))]
+    TimedOut(std::time::Duration),
     /// Why the command did not run to its end.
     #[display("cannot be run: {_0}")]
     NotAsked(String),

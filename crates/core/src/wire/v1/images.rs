@@ -39,6 +39,8 @@ pub struct OutdatedEntry<'a> {
 #[derive(Clone, Debug, Serialize)]
 pub struct OfferEntry<'a> {
     pub level: Level,
+    /// The versions behind a moving tag, as far as they are known.
+    pub versions: Option<&'a crate::plan::TagVersions>,
     pub image: &'a str,
     pub built: Option<Time>,
     pub commit: Option<&'a str>,
@@ -78,11 +80,38 @@ pub struct KeptImage<'a> {
     pub need: &'a NeededImage,
 }
 
+/// The plan of `pinnace prune`, and what became of it.
+#[derive(Clone, Debug, Serialize)]
+pub struct PruneOutput<'a> {
+    pub cluster: &'a str,
+    pub nodes: &'a [PrunedNode],
+}
+
+/// The old images of one node.
+#[derive(Clone, Debug, Serialize)]
+pub struct PrunedNode {
+    pub node: String,
+    /// Why its images were not read.
+    pub unreached: Option<String>,
+    pub images: Vec<PrunedImage>,
+}
+
+/// An old image, and whether it is gone.
+#[derive(Clone, Debug, Serialize)]
+pub struct PrunedImage {
+    #[serde(flatten)]
+    pub image: crate::report::old_images::NodeImage,
+    pub is_removed: bool,
+    /// Why the engine did not remove it.
+    pub error: Option<String>,
+}
+
 impl<'a> OutdatedEntry<'a> {
     pub fn new(row: &'a Outdated, group: Option<GroupKey>) -> Self {
         let tag = |level| row.offer(level).map(|offer| offer.tag.as_str());
         let offers = row.offers.iter().map(|offer| OfferEntry {
             level: offer.level,
+            versions: offer.versions.as_ref(),
             image: &offer.image,
             built: offer.built,
             commit: offer.commit.as_deref(),

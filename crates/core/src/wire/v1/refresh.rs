@@ -23,7 +23,7 @@ pub struct RefreshOutput<'a> {
 pub struct RefreshUpdate<'a> {
     pub group: &'a GroupKey,
     pub services: Vec<RefreshedService<'a>>,
-    /// `planned`, `updated`, `rolled-back`, `not-started` or `unfinished`.
+    /// `planned`, `updated`, `rolled-back`, `not-started` or `unfinished`; with `--undo` also `undone` or `failed`.
     pub outcome: String,
     /// What happened, unless it is planned or updated.
     pub why: Option<String>,
@@ -38,6 +38,8 @@ pub struct RefreshedService<'a> {
     pub name: &'a str,
     pub from: &'a str,
     pub to: &'a str,
+    /// The versions behind a moving tag, as far as they are known.
+    pub versions: Option<&'a crate::plan::TagVersions>,
 }
 
 /// Something that services do not get.
@@ -56,11 +58,12 @@ impl<'a> From<&'a Entry> for RefreshUpdate<'a> {
             name: &placed.step.name,
             from: &placed.image.from.image,
             to: &placed.image.to.image,
+            versions: placed.image.versions.as_deref(),
         });
         Self {
             group: &plan.group,
             services: services.collect(),
-            outcome: entry.fate.label().replace(' ', "-"),
+            outcome: entry.label().replace(' ', "-"),
             why: Some(entry.describe()).filter(|text| !text.is_empty()),
             change: matches!(entry.fate, Fate::Runs | Fate::Ended(..)).then(|| plan.change_name()),
             plan: without_spec_hashes(plan),

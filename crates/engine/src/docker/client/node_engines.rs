@@ -1,4 +1,4 @@
-//! The engines of other nodes, through a `node_host` that the user has set. They are only read, and nobody is asked for a password.
+//! The engines of other nodes, through a `node_host` that the user has set. Nobody is asked for a password.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -58,6 +58,19 @@ impl Docker {
         let reach = Arc::clone(lock(&self.inner.node_engines.known).entry(node.clone()).or_default());
         let mut reach = reach.lock().await;
         Some(Box::pin(self.connect(node_host, node, &mut reach)).await)
+    }
+
+    /// Returns a client that may also write, for a backup or a prune. A `node_host` that leads to another node is refused.
+    pub async fn writing_engine_of(&self, node: &NodeId) -> Option<Result<Self, String>> {
+        let reader = self.engine_of(node).await?;
+        let checked = async {
+            let reader = reader?;
+            if reader.info().await.map_err(|fault| fault.why())?.engine.node != *node {
+                return Err("`node_host` leads to the engine of another node".to_owned());
+            }
+            Self::new(reader.endpoint().clone(), self.is_read_only()).map_err(|fault| fault.why())
+        };
+        Some(Box::pin(checked).await)
     }
 
     async fn connect(&self, node_host: &str, node: &NodeId, reach: &mut Reach) -> Result<Self, String> {

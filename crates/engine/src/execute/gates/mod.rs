@@ -2,6 +2,7 @@
 //!
 //! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the ticket.
 
+mod backup;
 mod canary;
 mod cancel;
 mod earlier_run;
@@ -78,6 +79,7 @@ trait Gate: Send + Sync {
 fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
     match planned.clone() {
         PlannedGate::Pull(_) => Box::new(pull::PullGate),
+        PlannedGate::Backup(backup) => Box::new(backup::BackupGate(backup)),
         PlannedGate::Patroni(rule) => Box::new(patroni::PatroniGate::new(rule)),
         PlannedGate::Leader { leader } => Box::new(leader::LeaderGate(leader)),
         PlannedGate::Ready(rule) => Box::new(ready::ReadyGate::new(rule)),

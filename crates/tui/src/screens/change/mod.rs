@@ -18,12 +18,13 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, StepState, Values};
 use pinnace_core::reference::image_at;
+use pinnace_core::refresh::{self, RefreshUndo};
 use pinnace_core::rollout::{CommandContext, contradicted, edited_by_others, has_effect, offer};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::age;
+use pinnace_core::time::{Time, age};
 use ratatui::Frame;
 
 use crate::action::{Action, KeyContext};
@@ -118,6 +119,11 @@ impl ChangeScreenState {
                 _ => false,
             };
         Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
+    }
+
+    /// Returns the beginning of the refresh whose end the screen shows. An update that was opened from the history stands alone.
+    fn finished_refresh(&self, seen: &ShownChange<'_>) -> Option<Time> {
+        seen.plan.filter(|plan| plan.refresh && self.batch.len() > 1 && seen.has_ended()).map(refresh::began)
     }
 
     /// Returns what is unevenly spread, once this change has made a node active.
@@ -261,7 +267,10 @@ impl ShownChange<'_> {
     /// Returns whether the change is unfinished and does not run in this console.
     pub(crate) fn is_left_open(&self) -> bool {
         let ours = self.stage.is_some_and(|stage| !matches!(stage, ChangeStage::Over { .. }));
-        let over = self.entry.map_or(self.progress.ended.is_some(), |entry| entry.ticket.labels.state.is_terminal());
+        // This console hears of the end of its own change before it reads that in the journal.
+        let has_ended =
+            self.progress.ended.as_ref().is_some_and(|(state, _)| self.entry.is_none() || state.is_terminal());
+        let over = has_ended || self.entry.is_some_and(|entry| entry.ticket.labels.state.is_terminal());
         !ours && !over
     }
 }
@@ -350,6 +359,13 @@ impl Screen for ChangeScreenState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         let seen = || shown(model, self).ok_or(Unavailable::Reading);
         match action {
+            Action::Rollback if let Some(refresh) = self.finished_refresh(&seen()?) => {
+                let goals = RefreshUndo::of(&model.clusters[self.cluster].world, refresh, |_| true).goals;
+                if goals.is_empty() {
+                    return Err(Unavailable::Obstacle("no update of this refresh is left to roll back".to_owned()));
+                }
+                Ok(Intent::Plan(goals.into_iter().map(|goal| (self.cluster, goal)).collect()))
+            }
             Action::Rollback if seen()?.has_ended() => match commands::undo_change(model, selection)? {
                 (entry, _) if entry.left_nothing() => {
                     Err(Unavailable::Obstacle("nothing of this change is left to roll back".to_owned()))
@@ -428,6 +444,7 @@ impl Screen for ChangeScreenState {
             Action::Stop if matches!(seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
                 "(detach now)"
             }
+            Action::Rollback if self.finished_refresh(&seen).is_some() => "all updates",
             Action::Rollback if seen.progress.carries_beside_hold() && seen.progress.held().is_some() => "all",
             Action::Rollback if seen.progress.held().is_some() => "the canary",
             Action::Rollback if seen.returns() => "(undo it)",

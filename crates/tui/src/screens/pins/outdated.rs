@@ -28,7 +28,7 @@ use crate::msg::Effect;
 use crate::prompts::PinTarget;
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::pane::Title;
-use crate::widgets::styled_text::{dotted, styled};
+use crate::widgets::styled_text::dotted;
 
 /// The most task histories that are asked for at once.
 const HISTORIES: usize = 20;
@@ -65,7 +65,7 @@ impl OutdatedState {
             dates: BTreeSet::new(),
             chosen: BTreeMap::new(),
             choice_queries: BTreeSet::new(),
-            follows_choice: false,
+            follows_choice: true,
             own_marks: BTreeSet::new(),
             has_moved: false,
             is_outdated: true,
@@ -79,6 +79,7 @@ impl OutdatedState {
         self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
         let refresh =
             Refresh::choose(&services().collect::<Vec<_>>(), Level::Patch, &mut self.table.survey, world, facts);
+        let refresh = refresh.vetted(world, facts, model.now);
         let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh;
         self.summary = updates::news(&all);
         self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
@@ -174,7 +175,7 @@ impl OutdatedState {
             Some((row.services.first()?.clone(), row.own_pin(&table.drafts.get(&row.group)?.doc)?.to_owned()))
         };
         let images = table.rows.iter().filter(|row| table.is_edited(row)).filter_map(pin).collect();
-        let goals = refresh::goals(&model.clusters[table.cluster].world, &images);
+        let goals = refresh::goals(&model.clusters[table.cluster].world, &images, model.now);
         Intent::Plan(goals.into_iter().map(|goal| (table.cluster, goal)).collect())
     }
 }
@@ -222,6 +223,11 @@ impl Screen for OutdatedState {
             Action::Open | Action::Plan if self.follows_choice && !self.choice_queries.is_empty() => {
                 Err(Unavailable::Reading)
             }
+            // `u enter a` must not take an update that the command would leave out.
+            Action::Open | Action::Plan if has_update && !has_marks && !self.has_moved => {
+                let key = model.key(KeyContext::Outdated, Action::Mark);
+                Err(nothing(&format!("a refresh would update nothing; `{key}` marks this row")))
+            }
             Action::Open | Action::Plan => local_if(has_marks || has_update, action, nothing("this row has no update")),
             Action::Mark => local_if(has_update, action, nothing("this row has no update")),
             Action::MarkAll => local_if(
@@ -264,8 +270,11 @@ impl Screen for OutdatedState {
     }
 
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
-        let counts = table::view::counts(&self.table);
-        let note = if counts.is_empty() { styled(StyleRole::Text, &self.summary) } else { dotted(counts) };
+        let marked = Some(self.marked().count()).filter(|count| *count > 0);
+        let mut parts = Vec::from_iter(marked.map(|count| (StyleRole::Accent, format!("{count} marked"))));
+        parts.extend(table::view::finding_counts(&self.table));
+        parts.push((StyleRole::Text, self.summary.clone()));
+        let note = dotted(parts);
         let stack = only_stack(&model.clusters[self.table.cluster].world);
         let name = stack.map_or("Refresh".to_owned(), |stack| format!("Refresh of {}", clean(&stack.name)));
         table::view::view(frame, model, &self.table, &Title::new(name).with_note(note));
@@ -278,7 +287,8 @@ impl Screen for OutdatedState {
     fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         match (action, self.marked().count()) {
             (Action::Open, marked @ 1..) => Some(format!("({marked})")),
-            (Action::MarkAll, _) => Some("fixes".to_owned()),
+            (Action::MarkAll, 0) => Some("fixes".to_owned()),
+            (Action::MarkAll, _) => Some("or none".to_owned()),
             _ => None,
         }
     }

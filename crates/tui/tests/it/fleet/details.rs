@@ -26,6 +26,7 @@ fn named() -> Vec<One> {
         hosts: HostNames::default(),
         command: pinnace_core::swarm::CommandSigns::default(),
         safety_labels: [].into(),
+        updater_scope: None,
         ports: vec![PublishedPort {
             published: Some(8080),
             target: 80,

@@ -9,7 +9,7 @@ fn deploy_directly(operator: &Operator, instance: &str, tag: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_cannot_start_is_rolled_back_at_its_third_attempt() {
+async fn a_server_that_cannot_start_is_rolled_back_at_its_second_attempt() {
     // The control plane takes 13 s to begin, and 3 s to cancel its task.
     for (way, seconds) in [("direct", 60), ("control-plane", 80)] {
         let operator = operator("v0.10.0", "");
@@ -101,4 +101,25 @@ async fn the_spec_can_be_corrected_after_a_cancelled_task_has_ended_as_failed() 
     pass(60).await;
     let said = apply(&operator, &[]).await.exit(0);
     assert!(runs(&operator) == [OLD; 3] && state(&operator) == "available", "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_a_control_plane_the_log_shows_that_a_server_cannot_start() {
+    let swarm = Swarm::of(&scenario("v0.10.0", ""));
+    swarm.sim.with(|world| {
+        world.appoint_primary(INSTANCES[0]);
+        world.control_plane = None;
+    });
+    let operator = swarm.at("node-2");
+    pass(4000).await;
+    for instance in [INSTANCES[1], INSTANCES[0]] {
+        deploy_directly(&operator, instance, NO_SERVER);
+        pass(70).await;
+        let why = operator.run(&["why", instance]).await.exit(1);
+        assert!(why.has(FATAL) && why.has("PostgreSQL has not started since") && !why.has("Retry got"), "{why:?}");
+    }
+    let status = operator.run(&["status", "shop"]).await.exit(1);
+    assert_eq!(status.out.matches("pinnace rollback").count(), 1, "{status:?}");
+    let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    assert!(runs(&operator) == [OLD; 3] && !said.has("not help"), "{said:?}");
 }

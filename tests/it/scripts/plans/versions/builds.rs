@@ -45,7 +45,7 @@ async fn what_a_tag_stands_for_is_said() {
     let (operator, pin) = (swarm(true, "").at("node-1"), format!("--pin={HUB}/app:1.0.0"));
     for (verb, words) in [
         (&["outdated"][..], "`latest` moves from 1.0.0 to 1.1.0"),
-        (&["redeploy", "db", "--newest", "--dry-run"], "`latest` moves from 1.0.0 to 1.1.0"),
+        (&["redeploy", "db", "--newest", "--dry-run"], "latest (1.0.0) → latest (1.1.0)"),
         (&["plan", "db", &pin], "`1.0.0` is the same image as `latest`"),
     ] {
         let said = operator.run(verb).await;

@@ -54,6 +54,39 @@ pub struct ImageStep {
     /// Whether the new tasks have a health check; `None` if that is not known.
     pub health_check: Option<bool>,
     pub rebuilt: Option<Box<Rebuilt>>,
+    /// Set if both images have the same moving tag, and the version of at least one is known.
+    pub versions: Option<Box<TagVersions>>,
+}
+
+/// The versions behind two builds of a moving tag such as `latest`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TagVersions {
+    pub from: Option<String>,
+    pub to: Option<String>,
+}
+
+impl TagVersions {
+    /// Returns both versions if they are known and differ.
+    pub fn ends(&self) -> Option<(&str, &str)> {
+        self.from.as_deref().zip(self.to.as_deref()).filter(|(from, to)| from != to)
+    }
+
+    /// Describes the move without the tag: `6.4.2 → 6.4.3`.
+    pub fn brief(&self) -> String {
+        clean(&match (&self.from, &self.to) {
+            (Some(from), Some(to)) if from == to => format!("{to}, rebuilt"),
+            (from, to) => format!("{} → {}", from.as_deref().unwrap_or("?"), to.as_deref().unwrap_or("?")),
+        })
+    }
+
+    pub(crate) fn describe(&self, tag: &str) -> String {
+        match (&self.from, &self.to) {
+            (Some(from), Some(to)) if from == to => format!("`{tag}` moves to a new build of {to}"),
+            (Some(from), Some(to)) => format!("`{tag}` moves from {from} to {to}"),
+            (None, Some(to)) => format!("`{tag}` moves to {to}"),
+            (from, None) => format!("`{tag}` moves on from {}", from.as_deref().unwrap_or_default()),
+        }
+    }
 }
 
 /// An image that its node has built again under the same tag. It has no digest, so the service gets it by its id.

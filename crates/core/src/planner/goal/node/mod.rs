@@ -44,6 +44,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
     let history = input.history;
     let entry = match to {
         Some(RollbackChoice::Change(change)) => history.find(change),
+        Some(RollbackChoice::Refresh(_)) => None,
         Some(RollbackChoice::Image(text)) if refuses_as_ambiguous(input, draft, text) => return,
         Some(RollbackChoice::Image(text) | RollbackChoice::Revision(text)) => history.find(text),
         None => history.newest_ended(),

@@ -102,6 +102,9 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     let mut dead_ends = Vec::new();
     let mut ways = match to {
         Some(RollbackChoice::Change(change)) => before_change(input, draft, scope, change),
+        Some(RollbackChoice::Refresh(changes)) => {
+            changes.iter().flat_map(|change| before_change(input, draft, scope, change)).collect()
+        }
         Some(RollbackChoice::Image(text)) => named_image(input, draft, scope, text),
         Some(RollbackChoice::Revision(id)) => named_revision(input, draft, scope, id),
         None => default_targets(input, draft, scope, &mut dead_ends),

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{LogLine, Member, MemberService, MemberState, PatroniCluster, Source, Survey};
+use super::{LogLine, Member, MemberService, MemberState, PatroniCluster, ServerStarts, Source, Survey};
 use crate::swarm::NodeId;
 use crate::swarm::databases::entries;
 use crate::text::{clean, grouped};
@@ -84,6 +84,8 @@ pub struct Seen {
     pub reply: Option<Reply>,
     /// Of all its tasks.
     pub log: Vec<LogLine>,
+    /// From the log of its present task.
+    pub starts: ServerStarts,
 }
 
 impl Seen {
@@ -218,9 +220,11 @@ impl ClusterView<'_> {
             None => seen.is_some_and(|seen| seen.hosts.iter().any(|host| sender["client_addr"] == host.as_str())),
         };
         let sender = self.senders.iter().filter(sends_to_it).find(|sender| sender["state"] == "streaming");
+        let fails_to_start = reply.is_none() && seen.is_some_and(|seen| seen.starts.keeps_failing());
         let state = match (reply, line.and_then(|line| line.leads)) {
             (Some(reply), _) => reply.state(),
             _ if seen.is_some_and(|seen| seen.task.is_none()) => MemberState::Down,
+            _ if fails_to_start => MemberState::Down,
             (None, Some(true)) if self.primary.is_none() => MemberState::Primary,
             _ if line.is_some() || sender.is_some() => MemberState::Replica,
             _ => MemberState::Unknown,
@@ -241,6 +245,7 @@ impl ClusterView<'_> {
             task: seen.and_then(|seen| seen.task.clone()),
             node: seen.and_then(|seen| seen.node.clone()),
             state,
+            fails_to_start,
             logged: line.map(|line| line.at),
             led: seen
                 .iter()
@@ -297,7 +302,15 @@ mod tests {
         };
         let reply = patroni.is_object().then(|| Reply { patroni, ..Reply::default() });
         let hosts = vec![format!("10.0.1.{number}")];
-        Seen { service, task: Some(format!("t{number}")), node: None, hosts, reply, log: Vec::new() }
+        Seen {
+            service,
+            task: Some(format!("t{number}")),
+            node: None,
+            hosts,
+            reply,
+            log: Vec::new(),
+            starts: ServerStarts::default(),
+        }
     }
 
     /// The answers of 3.0.2, which names no member, after a bad build: `/cluster` shows two replicas without lag.

@@ -5,6 +5,7 @@ mod discovery;
 mod log_lines;
 mod promotion;
 mod rules;
+mod server_starts;
 mod survey;
 
 pub use answers::{Reply, Seen, survey};
@@ -13,4 +14,6 @@ pub(crate) use discovery::{Doubt, doubts, may_be_member, members, members_at_any
 pub use log_lines::LogLine;
 pub use promotion::{NEW_PRIMARY, Promotion, PromotionCheck};
 pub use rules::{MemberCheck, MemberRule, PlannedRole, Way};
+pub(crate) use server_starts::ATTEMPT;
+pub use server_starts::ServerStarts;
 pub use survey::{Member, MemberState, PatroniCluster, Source, Survey};

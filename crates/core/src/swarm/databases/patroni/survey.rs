@@ -85,6 +85,8 @@ pub struct Member {
     pub task: Option<String>,
     pub node: Option<NodeId>,
     pub state: MemberState,
+    /// Set if only its log shows that it is down.
+    pub fails_to_start: bool,
     /// The time of the log line that shows its state, if nothing better does.
     pub logged: Option<Time>,
     /// The last time at which its log calls it the leader.
@@ -177,8 +179,12 @@ impl PatroniCluster {
         if self.is_leaderless {
             return Some("the cluster has no primary".to_owned());
         }
-        let is_down = self.has_answered && member.state == MemberState::Down;
-        (is_down || member.streams == Some(false)).then(|| member.describe())
+        (self.is_down(member) || member.streams == Some(false)).then(|| member.describe())
+    }
+
+    /// True if Patroni's API or the member's log says that its PostgreSQL does not run.
+    pub(crate) fn is_down(&self, member: &Member) -> bool {
+        member.fails_to_start || (self.has_answered && member.state == MemberState::Down)
     }
 }
 

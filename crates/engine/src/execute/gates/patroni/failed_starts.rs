@@ -8,8 +8,6 @@ use pinnace_core::text::problem::Problem;
 
 use crate::execute::run::ChangeRun;
 
-/// Patroni tries every 10 s by default. One or two failures may only precede a rewind.
-const FAILED_STARTS: usize = 3;
 /// The time before the first reading of the log, which spares most healthy members that, and between later readings.
 const FIRST_READ: Duration = Duration::from_secs(10);
 const NEXT_READ: Duration = Duration::from_secs(2);
@@ -27,7 +25,7 @@ impl FailedStarts {
         }
         let found = run.read_output(&task.id).await;
         self.next_read = Some(run.now() + NEXT_READ);
-        let failed = Some(found?.starts.failed).filter(|failed| *failed >= FAILED_STARTS)?;
+        let failed = Some(found?.starts).filter(|starts| starts.keeps_failing())?.failed();
         let why = format!("PostgreSQL does not run: {failed} attempts to start it have failed");
         Some(Problem::new(why, Hint::server_logs(&run.name_of(at))))
     }

@@ -231,10 +231,13 @@ impl PinTable {
         }
     }
 
-    /// Sets or clears the pin of a row. A pin of the tag that runs takes its new build, which the text does not show.
+    /// Sets or clears the pin of a row. An offer counts as an edit even if the pin names it already: the tag may have
+    /// moved, or a deploy may have replaced the image.
     pub(super) fn write(&mut self, model: &Model, row: &PinRow, image: Option<&str>) {
-        let new_build = self.outdated(row).and_then(|outdated| outdated.offer(Level::Digest));
-        let is_refresh = new_build.is_some_and(|offer| Some(offer.image.as_str()) == image);
+        let mut offers = self.outdated(row).into_iter().flat_map(|outdated| &outdated.offers);
+        let is_pinned = self.drafts.get(&row.group).is_some_and(|text| row.own_pin(&text.in_force) == image);
+        let is_refresh =
+            offers.any(|offer| Some(offer.image.as_str()) == image && (is_pinned || offer.level == Level::Digest));
         let Some(text) = self.drafts.get_mut(&row.group) else { return };
         let key = row.key_in(&text.doc).clone();
         text.named.remove(&key);

@@ -66,6 +66,12 @@ pub(crate) fn counts(table: &PinTable) -> Vec<(StyleRole, String)> {
         let origin = if table.drafts.values().any(|text| text.from_draft.is_some()) { "saved draft: " } else { "" };
         parts.push((StyleRole::Accent, format!("{origin}{what}, not applied")));
     }
+    parts.extend(finding_counts(table));
+    parts
+}
+
+pub(crate) fn finding_counts(table: &PinTable) -> Vec<(StyleRole, String)> {
+    let mut parts = Vec::new();
     for severity in [Severity::Error, Severity::Warning] {
         let count: usize = table.drafts.values().map(|text| text.count(severity)).sum();
         parts.extend((count > 0).then(|| (symbols::severity(severity).1, counted(count, &severity.to_string()))));

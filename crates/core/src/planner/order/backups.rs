@@ -1,0 +1,37 @@
+//! Gives an update the gate for its service's `pinnace.backup` command.
+
+use std::time::Duration;
+
+use crate::finding::{Code, Finding, Guess, Severity};
+use crate::plan::{Backup, PlannedGate};
+use crate::planner::{Draft, Inputs, about};
+use crate::swarm::safety_labels::{BACKUP_LABEL, BACKUP_TIMEOUT_LABEL};
+use crate::text::duration;
+
+const USUAL_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// A rollback never waits for a backup, and neither does the repair of a service that is failing.
+pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if input.is_rollback() || input.restores_release() {
+        return;
+    }
+    for step in draft.steps.iter_mut().filter(|step| step.tries_build() && !step.is_job()) {
+        let Some(service) = input.service(step).filter(|service| service.has_backup_command()) else { continue };
+        let why_not = if input.allows(Code::NoBackup) {
+            "you allowed the update without it"
+        } else if input.world.running_tasks(&service.id).next().is_none() {
+            "the service has no running task"
+        } else if input.world.state(&service.id).is_trouble() && !input.is_refresh {
+            "the service is failing"
+        } else {
+            let timeout = service.safety_label(BACKUP_TIMEOUT_LABEL).and_then(|value| duration::read(value).ok());
+            step.add_gates([PlannedGate::Backup(Backup {
+                timeout_seconds: timeout.unwrap_or(USUAL_TIMEOUT).as_secs(),
+            })]);
+            continue;
+        };
+        let message = format!("the `{BACKUP_LABEL}` command does not run: {why_not}");
+        let guess = input.allows(Code::NoBackup).then_some(Guess::Allowed);
+        draft.findings.push(Finding { guess, ..about(service, Severity::Info, Code::NoBackup, message) });
+    }
+}

@@ -1,0 +1,79 @@
+//! The rollback of all updates of one refresh, found in the journal.
+
+use std::cmp::Reverse;
+
+use super::{Remark, RemarkKind};
+use crate::journal::{ChangeEntry, GroupHistory};
+use crate::plan::{Goal, Plan, RollbackChoice, Scope, StepState};
+use crate::reference::short;
+use crate::swarm::Service;
+use crate::text::command::Command;
+use crate::text::grouped_as_met;
+use crate::time::Time;
+use crate::world::World;
+
+#[derive(Clone, Debug)]
+pub struct RefreshUndo {
+    /// One rollback for each group, in the reverse order of the refresh.
+    pub goals: Vec<Goal>,
+    /// The services that have been given another image since.
+    pub remarks: Vec<Remark>,
+}
+
+/// Earlier versions did not record which refresh an update belonged to, so each of theirs stands alone.
+pub fn began(plan: &Plan) -> Time {
+    plan.refresh_began.unwrap_or(plan.created)
+}
+
+/// Lists the updates of all refreshes whose records are read, the newest first.
+fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
+    let entries = world.histories().flat_map(GroupHistory::newest_first);
+    let plans = entries.filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
+    let mut all: Vec<_> = plans.filter(|(_, plan)| plan.refresh).collect();
+    all.sort_by_key(|(entry, _)| Reverse(entry.ticket.created));
+    all
+}
+
+/// Returns the beginning of the last refresh that has updated one of the chosen services.
+pub fn last_refresh(world: &World, is_chosen: impl Fn(&Service) -> bool) -> Option<Time> {
+    let has_updated = |(entry, plan): &(&ChangeEntry, &Plan)| {
+        let kept = plan.image_updates().filter(|placed| may_have_stayed(entry, placed.at));
+        kept.filter_map(|placed| world.services.get(&placed.image.service)).any(&is_chosen)
+    };
+    updates(world).into_iter().find(has_updated).map(|(_, plan)| began(plan))
+}
+
+fn may_have_stayed(entry: &ChangeEntry, step: usize) -> bool {
+    !matches!(entry.step_state(step), StepState::Untouched | StepState::RolledBack)
+}
+
+impl RefreshUndo {
+    pub fn of(world: &World, refresh: Time, is_chosen: impl Fn(&Service) -> bool) -> Self {
+        let (mut undone, mut remarks) = (Vec::new(), Vec::new());
+        for (entry, plan) in updates(world).into_iter().filter(|(_, plan)| began(plan) == refresh) {
+            for placed in plan.image_updates().filter(|placed| may_have_stayed(entry, placed.at)) {
+                let Some(service) = world.services.get(&placed.image.service).filter(|service| is_chosen(service))
+                else {
+                    continue;
+                };
+                if service.image() == placed.image.to.image {
+                    undone.push((plan.group.clone(), (entry.ticket.change.clone(), service.name.clone())));
+                } else if service.image() != placed.image.from.image {
+                    remarks.push(Remark {
+                        kind: RemarkKind::LeftOut,
+                        services: vec![service.name.clone()],
+                        text: format!("the service has been changed to {} since", short(service.image())),
+                        hint: Command::Revisions(service.name.clone()) + " lists its earlier images",
+                        is_reminder: false,
+                    });
+                }
+            }
+        }
+        let goals = grouped_as_met(undone).into_iter().map(|(group, updates)| {
+            let (mut changes, names): (Vec<_>, _) = updates.into_iter().unzip();
+            changes.dedup();
+            Goal::Back { group, scope: Scope::Services(names), to: Some(RollbackChoice::Refresh(changes)) }
+        });
+        Self { goals: goals.collect(), remarks }
+    }
+}

@@ -1,0 +1,168 @@
+//! Decides which images of a node `pinnace prune` may remove. In doubt an image stays.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use crate::history::unread;
+use crate::image::registry::FactQuery;
+use crate::journal::GroupHistory;
+use crate::reference::ImageRef;
+use crate::time::Time;
+use crate::world::World;
+
+/// An image in a node's store.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct NodeImage {
+    pub id: String,
+    /// Its tags, and then its `repository@digest` names.
+    pub names: Vec<String>,
+    pub created: Time,
+    /// The bytes that it shares with no other image.
+    pub size: u64,
+    /// Set if a container has it, even a stopped one.
+    #[serde(skip)]
+    pub is_in_use: bool,
+}
+
+impl NodeImage {
+    fn references(&self) -> impl Iterator<Item = ImageRef> {
+        self.names.iter().filter_map(|name| ImageRef::parse(name).ok())
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct PruneRule {
+    /// The repositories that services use, or are known to have used.
+    repositories: BTreeSet<String>,
+    /// The digests, ids and tags that have to stay.
+    spared: BTreeSet<String>,
+    /// The repositories of those images.
+    repositories_in_use: BTreeSet<String>,
+    /// The digests and tags that a service is known to have had.
+    earlier: BTreeSet<String>,
+}
+
+/// Returns the digest of a reference, or else its tag with the repository.
+fn identity(image: &ImageRef) -> String {
+    let by_tag = || format!("{}:{}", image.canonical_repository(), image.tag_or_latest());
+    image.digest.as_ref().map_or_else(by_tag, |digest| digest.as_str().to_owned())
+}
+
+impl PruneRule {
+    /// Returns the queries for the records of all changes, which name the repositories of removed services too.
+    pub fn queries(world: &World) -> BTreeSet<FactQuery> {
+        world.histories().flat_map(|history| unread(history, history.newest_first())).collect()
+    }
+
+    /// `kept` are the images that `pinnace keep` lists.
+    pub fn new<'a>(world: &'a World, kept: impl Iterator<Item = &'a str>) -> Self {
+        let mut rule = Self::default();
+        kept.for_each(|image| rule.spare(image));
+        for service in world.services.values() {
+            world.tasks(&service.id).iter().for_each(|task| rule.include(&task.image));
+        }
+        for entry in world.histories().flat_map(GroupHistory::newest_first) {
+            for step in entry.record.iter().flat_map(|record| &record.plan.steps) {
+                let Some(service) = step.service() else { continue };
+                for image in [&service.from.image, &service.to.image] {
+                    // A change that is still open may have pulled its image in advance.
+                    if entry.ticket.labels.state.is_terminal() { rule.include(image) } else { rule.spare(image) }
+                }
+            }
+        }
+        rule
+    }
+
+    fn include(&mut self, image: &str) {
+        if let Ok(image) = ImageRef::parse(image) {
+            self.repositories.insert(image.canonical_repository());
+            self.earlier.insert(identity(&image));
+        }
+    }
+
+    fn spare(&mut self, image: &str) {
+        self.include(image);
+        self.spared.insert(image.to_owned());
+        if let Ok(image) = ImageRef::parse(image) {
+            self.repositories_in_use.insert(image.canonical_repository());
+            self.spared.insert(identity(&image));
+        }
+    }
+
+    fn is_spared(&self, image: &NodeImage) -> bool {
+        self.spared.contains(&image.id) || image.references().any(|name| self.spared.contains(&identity(&name)))
+    }
+
+    /// Selects the old images of one node, given the images of all nodes. The caller still has to spare those that the node has built.
+    pub fn old_images<'a>(&self, own: &'a [NodeImage], of_all_nodes: &[&NodeImage]) -> Vec<&'a NodeImage> {
+        let mut newest_spared: BTreeMap<String, Time> = BTreeMap::new();
+        for image in of_all_nodes.iter().filter(|image| self.is_spared(image)) {
+            for name in image.references() {
+                let newest = newest_spared.entry(name.canonical_repository()).or_insert(image.created);
+                *newest = image.created.max(*newest);
+            }
+        }
+        // An image that no service has had may have been pulled for the next deploy, unless it is older than what runs.
+        let is_outdated = |image: &NodeImage, name: &ImageRef| {
+            let repository = name.canonical_repository();
+            !self.repositories_in_use.contains(&repository)
+                || newest_spared.get(&repository).is_some_and(|newest| image.created <= *newest)
+                || (name.digest.is_some() && self.earlier.contains(&identity(name)))
+        };
+        let is_old = |image: &&NodeImage| {
+            let ours = image.references().filter(|name| self.repositories.contains(&name.canonical_repository()));
+            !image.is_in_use
+                && !self.is_spared(image)
+                && ours.count() == image.names.len()
+                && image.references().any(|name| is_outdated(image, &name))
+        };
+        own.iter().filter(is_old).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_old_images_of_the_swarms_repositories_go() {
+        let digest = |digit: &str| format!("sha256:{}", digit.repeat(64));
+        let mut rule = PruneRule::default();
+        for kept in [format!("redis@{}", digest("a")), "r.io/app:bare".to_owned(), digest("e")] {
+            rule.spare(&kept);
+        }
+        rule.include(&format!("redis@{}", digest("f")));
+        rule.include("r.io/removed:1");
+        let image = |names: &str, id: &str, created, is_in_use| NodeImage {
+            id: digest(id),
+            names: names.split_whitespace().map(|name| name.replace('#', &digest(id))).collect(),
+            created: Time(created),
+            size: 0,
+            is_in_use,
+        };
+        let running = image("redis:7 redis@#", "a", 5, false);
+        for (candidate, goes) in [
+            (image("redis@#", "b", 4, false), true),
+            (image("docker.io/library/redis:6@#", "b", 5, false), true),
+            (image("r.io/removed:2 r.io/removed@#", "b", 9, false), true),
+            (image("redis@#", "f", 9, false), true),
+            (image("r.io/app:1 r.io/app@#", "b", 1, false), false),
+            (image("redis@#", "b", 4, true), false),
+            (image("redis:8 redis@#", "b", 6, false), false),
+            (image("redis@# mine:1", "b", 4, false), false),
+            (image("nginx@#", "b", 4, false), false),
+            (image("r.io/app:bare r.io/app@#", "b", 4, false), false),
+            (image("redis:5", "e", 4, false), false),
+            (image("", "b", 4, false), false),
+        ] {
+            // The service runs on another node.
+            let own = [candidate.clone()];
+            assert_eq!(
+                rule.old_images(&own, &[&running, &candidate]),
+                Vec::from_iter(goes.then_some(&candidate)),
+                "{candidate:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The offer of another build under the tag that a service already has.
+
+use super::{Level, Obstacle, Offer, Outdated, Subject, SurveyedTags};
+use crate::history::tag_versions;
+use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, builds_apart, is_answered};
+use crate::image::version_tags::VersionTags;
+use crate::reference::tag::constancy;
+use crate::reference::{Digest, ImageRef};
+
+impl Outdated {
+    pub(super) fn note_moved(&mut self, subject: Subject<'_>) {
+        let Subject { image, facts, .. } = subject;
+        let (tag, text) = (image.tag_or_latest(), image.without_digest());
+        let Some(running) = &image.digest else {
+            return self.notes.push("not checked for a new build: it was deployed without a digest".to_owned());
+        };
+        let is_part = |now: &Digest| {
+            facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
+        };
+        match facts.head(text) {
+            Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),
+            Fact::Known { value: now, .. } => self.offer_build(subject, now),
+            Fact::Failed { why, .. } => {
+                self.has_failed |= *why != LookupError::NotFound;
+                self.notes.push(why.sentence(&image.host, &format!("tag `{tag}` any more")));
+            }
+            Fact::Unknown | Fact::Pending => {}
+        }
+    }
+
+    fn offer_build(&mut self, subject: Subject<'_>, digest: &Digest) {
+        let Subject { service, image, world, facts, .. } = subject;
+        let (tag, new) = (image.tag_or_latest(), image.pinned(digest));
+        let builds = builds_apart([image.text.as_str(), &new], facts);
+        self.moved = Some(true);
+        self.set_build(builds.get(&image.text), tag);
+        self.versions = tag_versions(world, facts, service, image, digest);
+        if self.versions.as_ref().is_none_or(|known| known.ends().is_none()) && facts.reads_dates(&image.host) {
+            // The images may state their versions, and this registry does not count the requests as pulls.
+            let builds =
+                image.digest.iter().chain([digest]).map(|digest| FactQuery::ImageInfo(image.by_digest(digest)));
+            self.date_queries.extend(builds.filter(|query| !is_answered(query, facts)));
+        }
+        self.offer_notes.extend(self.versions.as_ref().map(|versions| versions.describe(tag)));
+
+        let name = format!("what `{tag}` names now");
+        let nodes = world.candidates(service);
+        let is_same = builds.get(&image.text).zip(builds.get(&new)).is_some_and(|(old, new)| {
+            !nodes.is_empty() && nodes.iter().all(|node| old.is_same_for(new, &node.platform))
+        });
+        if is_same {
+            return self.notes.push(format!("{name} is the same image on its nodes"));
+        }
+        let ends = self.versions.as_ref().and_then(|versions| versions.ends());
+        let size = ends.map_or(Some(Level::Digest), |(old, new)| Level::between(image, old, new));
+        let mut offer = Offer {
+            size: size.unwrap_or(Level::Digest),
+            versions: self.versions.clone(),
+            digest: Some(digest.clone()),
+            ..Offer::new(Level::Digest, tag, image.without_digest().to_owned(), builds.get(&new))
+        };
+        self.doubt_date(&mut offer, facts);
+        if size.is_none() {
+            self.pass_over(&offer, Obstacle::Unfit, format!("{name} is an older version"));
+        } else if self.clears(subject, &name, &offer, builds.get(&new)) {
+            self.date_queries.extend(Build::queries([image.text.as_str(), &new], facts));
+            self.offers.push(offer);
+        }
+    }
+
+    /// Asks for the version tags that may name the two builds, until both have a version.
+    pub(super) fn ask_for_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
+        let (from, to) = self.versions.as_ref().map_or((None, None), |known| (known.from.as_ref(), known.to.as_ref()));
+        let has_moved = self.moved == Some(true) && image.digest.is_some() && constancy(image.tag_or_latest()).floats();
+        if !has_moved || (from.is_some() && to.is_some()) {
+            return;
+        }
+        let tags = surveyed.versions.get_or_insert_with(|| VersionTags::of(image, &surveyed.tags.names));
+        self.version_queries = tags.queries(facts);
+        // A tag that names its major version cannot cross it.
+        if self.version_queries.is_empty() && to.is_some() && super::is_word(image.tag_or_latest()) {
+            self.old_version_queries = tags.further_queries(facts);
+        }
+    }
+}

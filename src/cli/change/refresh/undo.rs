@@ -1,0 +1,59 @@
+//! `pinnace refresh --undo`: rolls back the updates of the last refresh, with one change for each group.
+
+use pinnace_core::admission::{Freshness, Request};
+use pinnace_core::history::RolledBack;
+use pinnace_core::planner::PlanDraft;
+use pinnace_core::refresh::{RefreshUndo, last_refresh};
+use pinnace_core::swarm::{GroupKey, Service};
+
+use super::run::Run;
+use super::{Asked, Output, chosen_services, text};
+use crate::cli::change::planning;
+use crate::cli::connect::cluster_guard::admit_change;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+
+pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
+    let session = &Session::open(cli)?;
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    let services = chosen_services(&world, asked)?;
+    let mut run = Run::new(session, asked, planning::options(&world, &GroupKey::nodes(), &asked.ways)?);
+    let records = world.groups().flat_map(|(group, _)| RolledBack::queries(&world, group)).collect();
+    session.cluster.learn(&records, &mut world, &mut run.facts).await?;
+
+    let is_chosen = |service: &Service| services.contains(&service.id);
+    // What `--skip` leaves out must not make an earlier night the last one.
+    let targets = chosen_services(&world, &Asked { skip: Vec::new(), ..asked.clone() })?;
+    let began = last_refresh(&world, |service| targets.contains(&service.id));
+    let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
+    let (goals, remarks) = undo.map(|undo| (undo.goals, undo.remarks)).unwrap_or_default();
+    let drafts = session.cluster.drafts(&goals, &run.options, &mut world, &mut run.facts).await?;
+    if asked.output == Output::Text {
+        text::print_undo(session, asked, began, &drafts, &remarks);
+    }
+    run.add(goals.into_iter().zip(drafts.iter().map(|draft| draft.plan.clone())).collect());
+
+    let refusal = if asked.dry_run { None } else { Box::pin(apply(session, asked, &drafts, &mut run)).await.err() };
+    if asked.output == Output::Json {
+        run.print_json(&remarks);
+    } else if run.has_begun() {
+        run.print_end(&remarks);
+    }
+    match refusal {
+        Some(refusal) if refusal.hint.is_empty() => {
+            Err(Failure { hint: "`--skip SERVICE` undoes the other updates".to_owned(), ..refusal })
+        }
+        Some(refusal) => Err(refusal),
+        None if asked.dry_run => Ok(Exit::Done),
+        None => Ok(run.queue.verdict().into()),
+    }
+}
+
+/// No rollback begins unless all are admitted.
+async fn apply(session: &Session, asked: &Asked, drafts: &[PlanDraft], run: &mut Run<'_>) -> Result<(), Failure> {
+    for draft in drafts {
+        admit_change(session, Request::Apply { draft, freshness: &Freshness::UpToDate }, &asked.how).await?;
+    }
+    Box::pin(run.apply_all()).await
+}

@@ -1,0 +1,220 @@
+//! `pinnace prune`: removes old images from the nodes. `core/report/old_images.rs` has the rule.
+
+use pinnace_core::image::registry::{FIRST_TIME, FactQuery, Facts, LocalOrigin};
+use pinnace_core::reference::{ImageRef, short_named};
+use pinnace_core::report::old_images::{NodeImage, PruneRule};
+use pinnace_core::swarm::{Node, NodeState};
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::name_list::counted;
+use pinnace_core::text::size::size;
+use pinnace_core::time::age;
+use pinnace_core::wire::v1::{PruneOutput, PrunedImage, PrunedNode};
+use pinnace_core::world::World;
+use pinnace_engine::docker::{Docker, DockerError};
+
+use super::keep;
+use crate::cli::args::PruneArgs;
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+use crate::out::{Document, Fit, Table, Text, Tone};
+
+/// The engine of a node, with all its images.
+struct Store {
+    engine: Docker,
+    images: Vec<NodeImage>,
+}
+
+/// Why the images of a node are not known.
+#[derive(Clone)]
+enum Unreached {
+    Down,
+    NoNodeHost,
+    Failed(String),
+}
+
+impl Unreached {
+    fn describe(&self) -> String {
+        match self {
+            Self::Down => "the node is down".to_owned(),
+            Self::NoNodeHost => "set `node_host` in the configuration to reach other nodes".to_owned(),
+            Self::Failed(why) => why.clone(),
+        }
+    }
+}
+
+impl From<DockerError> for Unreached {
+    fn from(fault: DockerError) -> Self {
+        Self::Failed(fault.why())
+    }
+}
+
+/// Exit code 1 if `keep` is incomplete, a node did not answer, or an image could not be removed.
+pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
+    let session = &Session::open(cli)?;
+    let mut world = session.world().await?;
+    let rule = Box::pin(rule(session, &mut world)).await?;
+
+    let mut all: Vec<&Node> = world.nodes.values().collect();
+    all.sort_by_key(|node| &node.hostname);
+    let mut stores = Vec::new();
+    for node in &all {
+        stores.push(Box::pin(read_store(session, &world, node)).await);
+    }
+    let of_all_nodes: Vec<&NodeImage> = stores.iter().flatten().flat_map(|store| &store.images).collect();
+
+    let (mut nodes, mut has_failed) = (Vec::new(), false);
+    for (node, store) in all.iter().zip(&stores) {
+        let old = match store {
+            Ok(store) => pulled_only(session, &store.engine, rule.old_images(&store.images, &of_all_nodes)).await,
+            Err(why) => Err(why.clone()),
+        };
+        has_failed |= matches!(old, Err(Unreached::Failed(_)));
+        let unreached = old.as_ref().err().map(Unreached::describe);
+        let images = old.into_iter().flatten().map(|image| PrunedImage { image, is_removed: false, error: None });
+        nodes.push(PrunedNode { node: node.hostname.clone(), unreached, images: images.collect() });
+    }
+    if !asked.json {
+        print_plan(session, &nodes);
+    }
+
+    if !asked.dry_run && nodes.iter().any(|node| !node.images.is_empty()) {
+        admit_journal_write(session, asked.ack_cluster.as_deref()).await?;
+        for (node, store) in nodes.iter_mut().zip(&stores) {
+            let Ok(Store { engine, .. }) = store else { continue };
+            for old in &mut node.images {
+                old.error = engine.remove_image(&old.image).await.err().map(|fault| fault.why());
+                old.is_removed = old.error.is_none();
+                has_failed |= !old.is_removed;
+            }
+        }
+        if !asked.json {
+            print_result(session, &nodes);
+        }
+    }
+    if asked.json {
+        session.out.json(&PruneOutput { cluster: &session.name, nodes: &nodes });
+    }
+    Ok(if has_failed { Exit::Trouble } else { Exit::Done })
+}
+
+async fn rule(session: &Session, world: &mut World) -> Result<PruneRule, Failure> {
+    session.need_journal(world).await?;
+    session.cluster.learn(&PruneRule::queries(world), world, &mut Facts::default()).await?;
+    let kept = Box::pin(keep::list(session, world, None, true)).await?;
+    if !kept.gaps.is_empty() {
+        return Err(Failure {
+            message: format!(
+                "nothing was removed, because the list of images to keep may be incomplete: {}",
+                kept.gaps.join("; ")
+            ),
+            hint: "prune again once `pinnace keep --details` exits with 0".to_owned(),
+            exit: Exit::Trouble,
+        });
+    }
+    Ok(PruneRule::new(world, kept.images.keys().map(String::as_str)))
+}
+
+async fn read_store(session: &Session, world: &World, node: &Node) -> Result<Store, Unreached> {
+    let docker = &session.cluster.docker;
+    let engine = if node.id == world.engine.node {
+        docker.clone()
+    } else if node.state == NodeState::Down {
+        return Err(Unreached::Down);
+    } else {
+        docker.writing_engine_of(&node.id).await.ok_or(Unreached::NoNodeHost)?.map_err(Unreached::Failed)?
+    };
+    Ok(Store { images: engine.node_images().await?, engine })
+}
+
+/// Leaves out the images that the node has built, and sorts the others.
+async fn pulled_only(session: &Session, engine: &Docker, images: Vec<&NodeImage>) -> Result<Vec<NodeImage>, Unreached> {
+    let mut old = Vec::new();
+    for image in images {
+        let was_pulled = match engine.own_origin(&image.id).await? {
+            LocalOrigin::Registry => true,
+            LocalOrigin::Built => false,
+            LocalOrigin::Unknown => is_from_registry(session, image).await,
+        };
+        old.extend(was_pulled.then(|| image.clone()));
+    }
+    old.sort_by_key(|image| {
+        (ImageRef::parse(&image.names[0]).ok().map(|name| name.repository().to_owned()), image.created)
+    });
+    Ok(old)
+}
+
+/// Decides for containerd's store, which may not record where an image came from. A build always gets a plain tag, and a tagged image
+/// counts as pulled only if its registry has it.
+async fn is_from_registry(session: &Session, image: &NodeImage) -> bool {
+    if image.names.iter().all(|name| name.contains('@')) {
+        return true;
+    }
+    let Some(name) = image.names.iter().find(|name| name.contains('@')) else { return false };
+    let mut facts = session.facts();
+    let query = |facts: &Facts| (!facts.head(name).answered()).then(|| FactQuery::Digest(name.clone()));
+    session.cluster.learn_all(&mut facts, |facts| query(facts).into_iter().collect()).await;
+    facts.head(name).known().is_some()
+}
+
+/// Counts images and adds up their sizes: `3 images, about 1.2 GB`.
+fn total<'a>(images: impl Iterator<Item = &'a PrunedImage>) -> String {
+    let sizes: Vec<u64> = images.map(|old| old.image.size).collect();
+    format!("{}, about {}", counted(sizes.len(), "image"), size(sizes.iter().sum()))
+}
+
+fn name(image: &NodeImage) -> String {
+    let with_tag = |name: &&String| ImageRef::parse(name).is_ok_and(|name| name.tag.is_some());
+    short_named(image.names.iter().find(with_tag).unwrap_or(&image.names[0]))
+}
+
+fn print_plan(session: &Session, nodes: &[PrunedNode]) {
+    let now = session.cluster.docker.clock().now();
+    let mut table = Table::new(
+        2,
+        &[("NODE", Fit::Name), ("IMAGE", Fit::Image), ("ID", Fit::Whole), ("BUILT", Fit::Whole), ("SIZE", Fit::Whole)],
+    );
+    for node in nodes {
+        for PrunedImage { image, .. } in &node.images {
+            // A reproducible build has no real date.
+            let built = if image.created < FIRST_TIME {
+                String::new()
+            } else {
+                format!("{} ago", age(now.since(image.created)))
+            };
+            let id = format!("{:.12}", image.id.trim_start_matches("sha256:"));
+            table.row([node.node.clone(), name(image), id, built, size(image.size)]);
+        }
+    }
+    let mut document = Document::default();
+    if table.is_empty() {
+        let reached = nodes.iter().filter(|node| node.unreached.is_none()).count();
+        document.title(&format!("Prune: no old images on {}", counted(reached, "node")));
+    } else {
+        document.title(&format!("Prune: {}", total(nodes.iter().flat_map(|node| &node.images))));
+        document.gap();
+        document.table(table);
+    }
+    document.gap();
+    for (why, names) in
+        grouped_as_met(nodes.iter().filter_map(|node| Some((node.unreached.as_ref()?, node.node.as_str()))))
+    {
+        document
+            .paragraph(Tone::Warning.of("  ! "), Tone::Plain.prose(format!("{} not reached: {why}", names.join(", "))));
+    }
+    session.out.print(&document);
+}
+
+fn print_result(session: &Session, nodes: &[PrunedNode]) {
+    let mut document = Document::default();
+    for node in nodes {
+        for (old, error) in node.images.iter().filter_map(|old| Some((old, old.error.as_ref()?))) {
+            document
+                .paragraph(Tone::Bad.of("  ✖ "), Text::from(format!("{} on {}: {error}", name(&old.image), node.node)));
+        }
+    }
+    document
+        .title(&format!("Removed {}", total(nodes.iter().flat_map(|node| &node.images).filter(|old| old.is_removed))));
+    session.out.gap();
+    session.out.print(&document);
+}
