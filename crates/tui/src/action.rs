@@ -26,15 +26,15 @@ macro_rules! actions {
 actions! {
     // Actions for an engineer on call.
     Rollback, "rollback", "roll back", "Plans a rollback to what worked before; while a change runs, rolls it back at once.";
-    Candidates, "candidates", "revisions", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository. On a stack, lists its releases.";
+    Candidates, "candidates", "revisions", "Opens the same list as `pick-image`, but plans a rollback to any row that you choose.";
     Why, "why", "why", "Opens the activity chart of this stack. For a service with a pending task, shows what each node lacks and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
-    PickImage, "pick-image", "image", "Opens the list of this service's images. Choose or type one to plan the update.";
+    PickImage, "pick-image", "image", "Lists this service's images and earlier revisions. Choose an image to plan an update, or a revision to plan a rollback. On a stack, lists its releases.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another tool deployed, against a pin or a rollback; it updates no service.";
     AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a helper service.";
-    MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
+    MakePermanent, "make-permanent", "make permanent", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     FinishUpdate, "finish-update", "finish update", "Opens the plan that finishes an update which Docker has paused.";
     SendLogin, "send-login", "send login", "Opens the plan that replaces the registry login of this service with yours.";
@@ -52,8 +52,8 @@ actions! {
     Settings, "settings", "settings", "Shows the settings of this service: its ports, mounts, labels, constraints and update policy.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     Shell, "shell", "shell", "Opens a shell in the selected task, or in a running task of this service; the console comes back when it ends.";
-    History, "history", "history", "Shows the changes by all operators: those of the service or group that this screen is about, else those of the whole cluster.";
-    Timeline, "timeline", "all events", "Shows the history with all events: changes, deploys by others, services in trouble, nodes and registries.";
+    History, "history", "history", "Shows the changes of the service or group that this screen is about. Elsewhere, shows all changes and events of the cluster.";
+    Timeline, "timeline", "all events", "Shows the history of the whole cluster, from any screen.";
     Report, "report", "handover report", "Shows and copies a handover in Markdown: what is wrong, what changed, and what is still open.";
     Filter, "filter", "filter", "Shows only the rows that match the typed text.";
     ClearFilter, "clear-filter", "clear", "Removes the marks, else the filter; a screen without either closes.";

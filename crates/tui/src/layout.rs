@@ -170,6 +170,14 @@ impl Panes {
         Self { outer, table, pane }
     }
 
+    /// The pane gets exactly so many lines, and the table the rest.
+    pub(crate) fn with_pane_of(outer: Rect, pane_lines: u16) -> Self {
+        let mut table = outer.inner(Margin::new(1, 1));
+        let pane = table.take_bottom(pane_lines);
+        let _divider = table.take_bottom(1);
+        Self { outer, table, pane }
+    }
+
     pub(crate) fn without_pane(outer: Rect) -> Self {
         Self { outer, table: outer.inner(Margin::new(1, 1)), pane: Rect::default() }
     }

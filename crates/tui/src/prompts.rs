@@ -163,8 +163,13 @@ pub struct ImageRequest {
 /// What becomes of a chosen image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImagePurpose {
-    /// It is pinned by a plan. The other pins get the same tag.
-    Update { others: Vec<PinTarget> },
+    /// It is pinned by a plan.
+    Update {
+        /// The other pins that get the same tag.
+        others: Vec<PinTarget>,
+        /// The one service that is meant. Its earlier revisions are offered too, as rollbacks.
+        service: Option<ServiceId>,
+    },
     /// The service is rolled back to it. Whole revisions are offered too.
     Rollback { service: ServiceId, name: String },
     /// It goes into a draft of the pins.

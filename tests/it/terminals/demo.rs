@@ -227,7 +227,7 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
     // A window that is too small ignores keys, and a resize can overtake the key.
-    terminal.wait("the change", SOON, |text| text.contains("▌◐ api"));
+    terminal.wait("the change", SOON, |text| text.contains("▌      ◐  api"));
     storm(&mut terminal, &["j", "k"]);
     terminal.resize((100, 30));
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
@@ -243,7 +243,7 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
-    terminal.wait("the change", SOON, |text| text.contains("▌◐ api"));
+    terminal.wait("the change", SOON, |text| text.contains("▌      ◐  api"));
     terminal.press("\u{3}");
     terminal.wait("the question", SOON, |text| text.contains("Quit while a change is running?"));
     terminal.choose("quit");

@@ -139,7 +139,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     let text = |spec: &String| serde_json::from_str::<serde_json::Value>(spec).unwrap()["TaskTemplate"].take();
     assert_eq!(group.specs().iter().map(text).collect::<Vec<_>>(), before.iter().map(text).collect::<Vec<_>>());
     terminal.leave_unread(false);
-    terminal.wait("the outcome on the screen", SOON, |text| text.contains("● Done."));
+    terminal.wait("the outcome on the screen", SOON, |text| text.contains("✓ Done."));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
 }

@@ -101,7 +101,13 @@ impl GroupQueue {
     }
 
     /// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
-    fn apply(&mut self, at: usize, state: &mut State, admitted: Admitted, effects: &mut Vec<Effect>) -> OpenScreen {
+    fn apply(
+        &mut self,
+        at: usize,
+        state: &mut State,
+        admitted: Admitted,
+        effects: &mut Vec<Effect>,
+    ) -> ChangeScreenState {
         let screen = &self.screens[at];
         let (cluster, plan) = (screen.cluster, screen.shown.plan.clone());
         let was_shown =
@@ -128,7 +134,7 @@ impl GroupQueue {
         }
         effects.push(Effect::Execute { cluster, admitted, mode });
         let screen = ChangeScreenState::new(cluster, plan.group, ChangeKey::Plan(plan.id));
-        OpenScreen::Change(ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen })
+        ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen }
     }
 
     /// Says how the queue has ended. The next key removes the message, so the last change keeps what it must not stand for.
@@ -201,7 +207,7 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
     let left: Vec<bool> = state.screens.iter().map(is_left).collect();
     let mut left = left.into_iter();
     state.screens.retain(|_| !left.next().unwrap_or_default());
-    state.push(screen);
+    state.push(OpenScreen::Change(screen));
     if queue.screens.len() > 1 {
         state.queues.push(queue);
     }
@@ -222,10 +228,14 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
                     let before = &queue.screens[queue.current];
                     let (cluster, group) = (before.cluster, before.goal.group().clone());
                     let screen = queue.apply(at, state, admitted, effects);
-                    // Who watches the changes sees the next one; who left them stays where he is.
-                    let is_watched = |top: &&mut OpenScreen| matches!(top, OpenScreen::Change(top) if top.cluster == cluster && top.group == group);
-                    if let Some(top) = state.screens.last_mut().filter(is_watched) {
-                        *top = screen;
+                    // The screen goes on to the next change, also while a log covers it. It is not opened again once it is closed.
+                    let shown = state.screens.iter_mut().find_map(|screen| match screen {
+                        OpenScreen::Change(shown) if shown.cluster == cluster && shown.group == group => Some(shown),
+                        _ => None,
+                    });
+                    if let Some(shown) = shown {
+                        let chosen = shown.chosen.filter(|_| !shown.batch.is_empty());
+                        *shown = ChangeScreenState { chosen, ..screen };
                     }
                 }
             }

@@ -38,7 +38,7 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     // Until the first key, one reading will do.
     if let Some(stack) = charted_stack(state).filter(|stack| model.last_key.is_some() || !chart::was_read(world, stack))
     {
-        wants.extend(chart::watch_queries(world, &cluster.facts, stack, model.now));
+        wants.extend(chart::watch_queries(world, &cluster.facts, &stack, model.now));
     }
     if model.is_in_use() {
         wants.extend(running_logs::close_queries(world, &cluster.facts, &services, model.now));
@@ -78,12 +78,13 @@ pub(super) fn renews_chart(state: &State) -> bool {
 }
 
 /// Returns the stack whose chart has to be kept current. The chart in the pane stands still once nobody has pressed a key for a while.
-fn charted_stack(state: &State) -> Option<&GroupKey> {
-    match state.screens.last() {
-        Some(OpenScreen::Activity(screen)) => state.model.is_in_use().then_some(&screen.group),
-        Some(_) => None,
-        None => fleet::pane_view::charted_stack(&state.fleet).filter(|_| state.model.unused_for() < WATCHED),
+fn charted_stack(state: &State) -> Option<GroupKey> {
+    let model = &state.model;
+    if state.screens.is_empty() {
+        return fleet::pane_view::charted_stack(&state.fleet).filter(|_| model.unused_for() < WATCHED).cloned();
     }
+    let (cluster, group) = state.top().charted(model)?;
+    (cluster == model.active).then_some(group)
 }
 
 /// Lists the selected service, the rows on the screen, and the members of their groups, which may be folded.

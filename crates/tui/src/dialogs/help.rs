@@ -11,13 +11,13 @@ use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line};
 use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{width, wrapped};
 
-/// The groups in their order, each with its actions.
+/// The groups in their order, each with its actions. A key that only opens the screen of another key is left out.
 #[rustfmt::skip]
 const PURPOSES: [(&str, &[Action]); 8] = {
     [
         ("CHANGE", &[
             Action::Apply, Action::EndWatch, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
-            Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::PinNewest, Action::Unpin, Action::PinSameTag,
+            Action::Stop, Action::PickImage, Action::Pins, Action::Edit, Action::PinNewest, Action::Unpin, Action::PinSameTag,
             Action::PinView, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
             Action::Variables, Action::MakePermanent, Action::Redeploy, Action::FinishUpdate, Action::SendLogin, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
@@ -27,7 +27,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
         ]),
         ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
         ("LOOK", &[
-            Action::Open, Action::Details, Action::Settings, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Usage, Action::MeasureNodes, Action::Inspect, Action::Files, Action::Values,
+            Action::Open, Action::Details, Action::Logs, Action::Shell, Action::Why, Action::History, Action::Outdated, Action::Usage, Action::MeasureNodes, Action::Inspect, Action::Files, Action::Values,
             Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap, Action::RawLines,
         ]),
         ("FIND", &[
@@ -35,7 +35,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::AllClusters, Action::FlatList, Action::ToggleFold,
         ]),
         ("SHARE", &[Action::Report, Action::Copy, Action::CopyFix, Action::SavePlan, Action::SaveLog]),
-        ("MOVE", &[Action::NextPane, Action::Cluster, Action::ToggleNodes, Action::Top, Action::Bottom, Action::Back]),
+        ("MOVE", &[Action::NextPane, Action::Cluster, Action::Top, Action::Bottom, Action::Back]),
         ("CONSOLE", &[Action::Palette, Action::Login, Action::ThemePicker, Action::Quit]),
     ]
 };

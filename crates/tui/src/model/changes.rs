@@ -13,6 +13,9 @@ use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
+use crate::model::failures::Failures;
+use crate::model::step_stage::StepStage;
+
 /// A change that this console carries out or carried out.
 #[derive(Clone, Debug)]
 pub struct LocalChange {
@@ -26,6 +29,10 @@ pub struct LocalChange {
     pub progress: Progress,
     /// The largest share of the work that was done at any time, in thousandths: what is shown never goes back.
     pub reached: u64,
+    /// The furthest stage of each step so far. A row that falls behind its stage has to say why.
+    pub furthest: Vec<StepStage>,
+    /// What was failing when the change was requested, as far as the plan could fix it.
+    pub failures: Failures,
     /// Set if the plan was not made from the draft of the group's pins, which then stays.
     pub keeps_draft: bool,
     /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
@@ -38,6 +45,8 @@ impl LocalChange {
     /// Creates a change that was requested just now.
     pub(crate) fn new(plan: Box<Plan>, stage: ChangeStage, progress: Progress, now: Time) -> Self {
         Self {
+            furthest: vec![StepStage::Waiting; plan.steps.len()],
+            failures: Failures::default(),
             plan,
             since: now,
             stage,
@@ -54,6 +63,11 @@ impl LocalChange {
         self.progress.apply(event);
         self.reached =
             self.reached.max(ChangeAdvance::of(&self.plan, &self.progress, (self.since, Duration::MAX)).share);
+        for (furthest, (planned, step)) in
+            self.furthest.iter_mut().zip(self.plan.steps.iter().zip(&self.progress.steps))
+        {
+            *furthest = StepStage::of(planned, step).max(*furthest);
+        }
     }
 
     /// Returns the change's id in the journal, once it has one.
@@ -210,8 +224,8 @@ pub fn describe(entry: &ChangeEntry) -> String {
     }
 }
 
-/// Returns whether another console carries a change out, as far as its signs of life show, and waits for nobody.
-pub(crate) fn runs_elsewhere(entry: &ChangeEntry) -> bool {
+/// True if a change is running and needs no answer, as far as the heartbeats of its owner show.
+pub(crate) fn runs_unattended(entry: &ChangeEntry) -> bool {
     let labels = &entry.ticket.labels;
     labels.state == ChangeState::Running && entry.missing_owner().is_none() && labels.question().is_none()
 }

@@ -16,6 +16,7 @@ use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
+use crate::model::failures::Failures;
 use crate::model::returned::ReturnedServices;
 use crate::model::widest::WidestTexts;
 
@@ -177,6 +178,7 @@ impl ClusterState {
         if change.stage == ChangeStage::Claiming {
             let troubled = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
             change.troubled_before = Some(troubled.cloned().collect());
+            change.failures = Failures::of(&self.world, &self.facts, &change.plan);
         }
         let stays = |known: &LocalChange| known.is_at_work() || (known.plan.refresh && change.plan.refresh);
         self.local_changes.retain(|known| stays(known) || known.plan.group != change.plan.group);

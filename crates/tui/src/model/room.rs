@@ -11,6 +11,8 @@ use crate::wrap::width;
 const SCREEN: usize = 90;
 /// The least and the greatest width of the lists of clusters and nodes.
 const LISTS: (usize, usize) = (22, 40);
+/// With a single cluster of at most so many nodes, the lists would be mostly empty. The header shows the nodes then.
+const FEW_NODES: usize = 8;
 /// What a line of these lists has besides a name: borders and a sign, and then a state if there is room.
 const AROUND_NAME: usize = 6;
 const STATE: usize = " tasks fail".len();
@@ -32,7 +34,8 @@ impl Model {
             line = line.max(widest.node.max(own) + STATE).max(width(cluster.title()) + " x9".len());
             beside = beside.max(widest.name + own + BESIDE_NAME).max(row);
         }
-        let is_wanted = !self.are_lists_hidden && self.focus.screen != KeyContext::Logs;
+        let has_content = self.clusters.count() > 1 || self.world().nodes.len() > FEW_NODES;
+        let is_wanted = has_content && !self.are_lists_hidden && self.focus.screen != KeyContext::Logs;
         let width = to_cells((line + AROUND_NAME).clamp(LISTS.0, LISTS.1));
         (is_wanted && name + AROUND_NAME <= LISTS.1).then_some(Lists { width, beside: to_cells(beside) })
     }

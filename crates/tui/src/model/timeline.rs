@@ -8,10 +8,8 @@ use pinnace_core::world::World;
 /// The range of changes to list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryScope {
-    /// All changes of the cluster.
+    /// All that happened in the cluster: changes, but also services in trouble and registries that did not answer.
     All,
-    /// All that happened in the cluster: also services in trouble and registries that did not answer.
-    Everything,
     /// The changes of a group.
     Group(GroupKey),
     /// The changes of a group that edited this service, by name.
@@ -21,8 +19,7 @@ pub enum HistoryScope {
 /// Returns the changes and events of a span, newest first.
 pub fn entries<'a>(world: &'a World, span: &HistoryScope) -> Vec<HistoryEntry<'a>> {
     match span {
-        HistoryScope::All => history_entries(world, None),
-        HistoryScope::Everything => incident_entries(world, None),
+        HistoryScope::All => incident_entries(world, None),
         HistoryScope::Group(group) => history_entries(world, Some((group, &Scope::Group))),
         HistoryScope::Service(group, service) => {
             history_entries(world, Some((group, &Scope::Service(service.clone()))))

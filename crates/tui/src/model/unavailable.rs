@@ -144,7 +144,7 @@ impl Unavailable {
     /// Returns the actions that help.
     pub(crate) fn remedies(&self) -> &'static [Action] {
         match self {
-            Self::NoRollbackTarget | Self::AlreadyRolledBack(_) => &[Action::Candidates, Action::Pins],
+            Self::NoRollbackTarget | Self::AlreadyRolledBack(_) => &[Action::PickImage, Action::Pins],
             Self::Gone => &[Action::History],
             Self::Asking | Self::ForeignChange => &[Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep],
             Self::Unfinished => &[Action::Open, Action::History],

@@ -291,7 +291,7 @@ pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) ->
     Ok(Intent::Scale(service, target))
 }
 
-/// Lists the images for the selected service, or for all services of the selected database.
+/// Lists the images for the selected service, or for all services of the selected database. For a stack, lists its releases.
 pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution {
     let cluster = selection.cluster;
     let world = &model.clusters[cluster].world;
@@ -313,10 +313,18 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
             return Intent::update(targets, format!("the database of {}", group.name));
         }
     }
+    if whole_group(selection).is_some() {
+        return open_candidates(model, selection);
+    }
     let service = world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
-    let name =
-        if is_postgres(service) { format!("{} {}", group.name, member_of(service)) } else { service.name.clone() };
-    Intent::update(vec![pin_of(model, cluster, group, service)?], name)
+    let target = pin_of(model, cluster, group, service)?;
+    // The pin of a db node may cover several services, which have no revision in common.
+    if is_postgres(service) {
+        let name = format!("{} {}", target.group.name, member_of(service));
+        return Intent::update(vec![target], name);
+    }
+    let purpose = ImagePurpose::Update { others: Vec::new(), service: Some(service.id.clone()) };
+    Ok(Intent::ChooseImage(ImageRequest { target, name: service.name.clone(), purpose }))
 }
 
 /// Returns the active node on which the tasks of the selected service fail.

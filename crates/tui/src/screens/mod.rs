@@ -102,6 +102,11 @@ pub(crate) trait Screen {
         BTreeSet::new()
     }
 
+    /// Returns the group whose activity chart the screen shows, and that has to be kept current.
+    fn charted(&self, _model: &Model) -> Option<(ClusterId, GroupKey)> {
+        None
+    }
+
     /// Lists the images on the screen besides the selected one.
     fn images(&self) -> Vec<String> {
         Vec::new()
@@ -200,7 +205,11 @@ impl Intent {
     /// Opens the chooser for an update of these pins; `name` says what they cover.
     pub(crate) fn update(mut targets: Vec<PinTarget>, name: String) -> Resolution {
         let target = (!targets.is_empty()).then(|| targets.remove(0)).ok_or(Unavailable::Gone)?;
-        Ok(Self::ChooseImage(ImageRequest { target, name, purpose: ImagePurpose::Update { others: targets } }))
+        Ok(Self::ChooseImage(ImageRequest {
+            target,
+            name,
+            purpose: ImagePurpose::Update { others: targets, service: None },
+        }))
     }
 
     pub(crate) fn history(cluster: ClusterId, scope: HistoryScope) -> Self {
@@ -354,10 +363,9 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::Logs => commands::open_logs(model, selection),
         Action::Candidates => commands::open_candidates(model, selection),
         Action::Inspect => Ok(Intent::Open(Destination::Image(selection.image_ref()?))),
-        Action::History => Ok(Intent::history(model.active, HistoryScope::All)),
+        Action::History | Action::Timeline => Ok(Intent::history(model.active, HistoryScope::All)),
         Action::Outdated => Ok(Intent::Open(Destination::Outdated(selection.cluster))),
         Action::Usage => Ok(Intent::Open(Destination::Usage(selection.cluster))),
-        Action::Timeline => Ok(Intent::history(model.active, HistoryScope::Everything)),
         Action::CopyFix => permanent_fix::check(model, selection).map(|()| Intent::Console(action)),
         _ if EVERYWHERE.contains(&action) => Ok(Intent::Console(action)),
         _ => Ok(Intent::Local(action)),

@@ -34,9 +34,10 @@ pub(crate) fn headline(model: &Model, chart: &Chart) -> StyledText {
     }
 }
 
-/// Adds the chart in at most so many lines, with one line for each event.
-pub(crate) fn add_brief(pane: &mut Pane<'_>, model: &Model, chart: &Chart, lines: usize) {
-    let for_events = chart.events.len().min(LEAST_EVENTS).min(lines / 3);
+/// Adds the chart in at most so many lines, with one line for each event. The events leave room for `least_rows` services.
+pub(crate) fn add_brief(pane: &mut Pane<'_>, model: &Model, chart: &Chart, lines: usize, least_rows: usize) {
+    // The grid also has an axis, and a line for the services that are not shown.
+    let for_events = chart.events.len().min(LEAST_EVENTS).min(lines / 3).min(lines.saturating_sub(least_rows + 2));
     let grid = chart.grid(pane.room, lines - for_events, model.offset);
     let mut left = lines.saturating_sub(grid.len());
     for line in grid {

@@ -9,7 +9,7 @@ use pinnace_core::world::ConnectionState;
 
 use crate::config::StyleRole;
 use crate::model::Model;
-use crate::model::changes::runs_elsewhere;
+use crate::model::changes::runs_unattended;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::widgets::symbols;
 
@@ -129,7 +129,7 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     let exists = |group: &GroupKey| *group == GroupKey::nodes() || world.members(group).next().is_some();
     let open = world.unfinished().filter(|entry| !own(entry));
     let open = open.filter(|entry| entry.ticket.group().is_some_and(|group| exists(&group)));
-    let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_elsewhere(entry));
+    let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_unattended(entry));
     (elsewhere.len(), unfinished.len())
 }
 

@@ -28,7 +28,7 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         Command::MeasureNodes(_) => Action::Usage,
         Command::Logs(_) => Action::Logs,
         Command::History(_) | Command::Resume(..) => Action::History,
-        Command::Revisions(_) => Action::Candidates,
+        Command::Revisions(_) => Action::PickImage,
         Command::Inspect(_) => Action::Inspect,
         Command::PermanentFix(_) => Action::CopyFix,
         Command::Login(_) => Action::Login,
@@ -43,7 +43,7 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         }
         Command::Rollback(_, flags) => match flags[..] {
             [] | [Flag::WithAll | Flag::LastDeploy] => Action::Rollback,
-            [Flag::To(_)] => Action::Candidates,
+            [Flag::To(_)] => Action::PickImage,
             _ => return None,
         },
         Command::Apply(_, flags) => match flags[..] {
@@ -60,7 +60,7 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
 fn option_binding(flag: &Flag, here: KeyContext) -> Option<(KeyContext, Action)> {
     let action = match flag {
         Flag::AcceptDrift => return Some((here, Action::AcceptDrift)),
-        Flag::To(_) => return Some((here, Action::Candidates)),
+        Flag::To(_) => return Some((here, Action::PickImage)),
         Flag::Allow(_) => Action::Override,
         Flag::Order => Action::MoveUnitDown,
         Flag::RegistryAuth | Flag::SendCredentials => Action::Credentials,

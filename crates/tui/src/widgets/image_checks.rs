@@ -24,11 +24,18 @@ use crate::widgets::{finding, hint};
 /// The width of a column with the brief form of a check.
 pub(crate) const CHECK: usize = 19;
 
-pub(crate) const FAILED_HERE: &str = "failed or undone";
-
 /// Names a finding in a few words.
 pub(crate) fn brief(finding: &Finding) -> String {
-    if finding.is(Code::FailedHere) { FAILED_HERE.to_owned() } else { clean(&finding.code.replace('-', " ")) }
+    if finding.is(Code::FailedHere) { "failed or undone".to_owned() } else { clean(&finding.code.replace('-', " ")) }
+}
+
+/// The checks that a list of images shows in its own way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckTopic {
+    FailedHere,
+    /// The image is older than the running one.
+    Older,
+    Other,
 }
 
 /// One line of the list.
@@ -38,13 +45,20 @@ pub(crate) struct Check {
     pub role: StyleRole,
     /// A few words for a column.
     pub brief: String,
+    pub topic: CheckTopic,
     text: StyledText,
 }
 
 impl Check {
     fn new(sign: &'static str, role: StyleRole, brief: impl Into<String>, text: impl AsRef<str>) -> Self {
         let text_role = if matches!(role, StyleRole::Error | StyleRole::Warning) { role } else { StyleRole::Text };
-        Self { sign, role, brief: brief.into(), text: styled(text_role, clean(text.as_ref())) }
+        Self {
+            sign,
+            role,
+            brief: brief.into(),
+            topic: CheckTopic::Other,
+            text: styled(text_role, clean(text.as_ref())),
+        }
     }
 
     fn passed(brief: impl Into<String>, text: impl AsRef<str>) -> Self {
@@ -75,6 +89,11 @@ impl Check {
             _ => brief(finding),
         };
         let mut check = Self::new(sign, role, clean(&brief), sentence::statement(&finding.message));
+        if finding.is(Code::FailedHere) {
+            check.topic = CheckTopic::FailedHere;
+        } else if finding.is(Code::Downgrade) && finding.severity != Severity::Error {
+            check.topic = CheckTopic::Older;
+        }
         if finding.severity == Severity::Error && !finding.hint.is_empty() {
             check.text.push((StyleRole::Text, " ".to_owned()));
             check.text.extend(hint::parts(&finding.hint, model, model.focus.screen));
@@ -119,7 +138,14 @@ impl CheckedImage<'_> {
             Some(_) if risks.iter().any(|finding| finding.is(Code::Broken)) => {}
             Some((image, Fact::Known { value, .. })) => {
                 checks.extend(self.older(&image));
-                checks.extend(self.passed(model, &image, value));
+                let passed = self.passed(model, &image, value).into_iter();
+                // A tick would read as an approval of the image.
+                let has_failed = self.is_failing()
+                    || risks.iter().any(|finding| finding.is(Code::FailedHere) || finding.is(Code::FailsElsewhere));
+                let plain = |check: Check| Check { sign: "·", role: StyleRole::Dim, ..check };
+                checks.extend(
+                    passed.map(|check| if has_failed && check.role == StyleRole::Ok { plain(check) } else { check }),
+                );
             }
             // Any other failure has a finding.
             Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
@@ -141,12 +167,14 @@ impl CheckedImage<'_> {
         let has_had = |service: &&Service| images_had(world, service).into_iter().any(|had| is_named(self.image, had));
         let older_than = |service: &&Service| older_by(&ImageRef::parse(service.image()).ok()?, image, facts);
         let by = self.services.iter().find_map(older_than).filter(|_| !self.services.iter().any(has_had))?;
-        Some(Check::new(
-            "!",
-            StyleRole::Warning,
-            "older build",
-            format!("Built {} before the image that runs.", age(by)),
-        ))
+        let check =
+            Check::new("·", StyleRole::Info, "older build", format!("Built {} before the image that runs.", age(by)));
+        Some(Check { topic: CheckTopic::Older, ..check })
+    }
+
+    fn is_failing(&self) -> bool {
+        let fails = |service: &&Service| self.cluster.world.state(&service.id).is_trouble();
+        self.services.iter().any(|service| fails(service) && is_named(self.image, service.image()))
     }
 
     fn passed(&self, model: &Model, image: &ImageRef, found: &ResolvedImage) -> Vec<Check> {

@@ -1,5 +1,6 @@
 //! Widgets: drawing code shared by screens and dialogs. They draw from data or from the model.
 
+pub(crate) mod change_page;
 pub(crate) mod chart;
 pub(crate) mod counts;
 pub mod editor;
@@ -13,6 +14,7 @@ pub(crate) mod live_log;
 pub(crate) mod node_page;
 pub(crate) mod node_summary;
 pub(crate) mod pane;
+pub(crate) mod plan_summary;
 pub(crate) mod popup;
 pub(crate) mod styled_text;
 pub(crate) mod symbols;

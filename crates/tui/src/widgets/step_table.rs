@@ -16,6 +16,7 @@ use crate::layout::{Area as _, Panes, at_line, scrolled};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::image_checks;
+use crate::widgets::plan_summary::{CHANGES, LABEL_WIDTH};
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::wrap::{left, middle, width, wrapped};
@@ -23,7 +24,7 @@ use crate::wrap::{left, middle, width, wrapped};
 /// The least width of the last column. It keeps the other columns where they are, whatever it says.
 const LAST_COLUMN: usize = 24;
 /// The index of the column FROM.
-const FROM: usize = 2;
+const FROM: usize = 3;
 
 /// What a row says about its step besides the difference.
 pub(crate) struct StepStatus {
@@ -40,6 +41,7 @@ impl StepStatus {
     /// Describes a step that has not begun: its worst risk first, so that a cut never takes it.
     pub(crate) fn planned(plan: &Plan, step: &Step) -> Self {
         let (sign, text) = match (step.action, step.impact()) {
+            (StepAction::None, _) if step.is_left_out() => (" ", styled(StyleRole::Dim, "left out")),
             (StepAction::None, _) => (" ", styled(StyleRole::Dim, "no change")),
             (StepAction::Blocked, _) => {
                 return Self { sign: ("✖", StyleRole::Failing), text: styled(StyleRole::Failing, "blocked") };
@@ -103,12 +105,12 @@ impl StepTable {
             return;
         }
         let name = styled(StyleRole::Title, model.name_of(cluster, group) + "  ");
-        self.rows.push((None, Row::line([name, note].concat())));
+        self.rows.push((None, Row::new([Vec::new(), [name, note].concat()])));
     }
 
     pub(crate) fn add_plan(&mut self, model: &Model, plan: &Plan, mut status: impl FnMut(usize, &Step) -> StepStatus) {
         self.is_of_nodes = plan.group.kind == GroupKind::Nodes;
-        let room = Panes::without_pane(model.body()).room();
+        let room = Panes::without_pane(model.body()).room().saturating_sub(LABEL_WIDTH);
         for (at, step) in plan.steps.iter().enumerate() {
             let place = StepPlace { plan: self.plans, step: at, part: None };
             self.rows.push((Some(place), step_row(step, status(at, step), room)));
@@ -125,6 +127,11 @@ impl StepTable {
 
     fn heights(&self) -> impl Iterator<Item = usize> {
         self.rows.iter().map(|(_, row)| 1 + row.below.len())
+    }
+
+    /// Lists the rows that the cursor can stand on, from top to bottom.
+    pub(crate) fn places(&self) -> Vec<StepPlace> {
+        self.rows.iter().filter_map(|(place, _)| *place).collect()
     }
 
     fn position(&self, place: StepPlace) -> Option<usize> {
@@ -160,7 +167,8 @@ impl StepTable {
 
     fn columns(&self, last: &str) -> Vec<Column> {
         vec![
-            Column::new(if self.is_of_nodes { "  NODE" } else { "  SERVICE" }, Fit::Name),
+            Column::new(CHANGES, Fit::Whole).right().at_least(1),
+            Column::new(if self.is_of_nodes { "NODE" } else { "SERVICE" }, Fit::Name),
             Column::new("ROLE", Fit::Whole),
             Column::new("FROM", Fit::Optional),
             Column::new("TO", Fit::Tag),
@@ -183,35 +191,38 @@ fn step_row(step: &Step, status: StepStatus, room: usize) -> Row {
     };
     let (sign, sign_role) = status.sign;
     let mut row = Row::new([
-        vec![(sign_role, format!("{sign} ")), (role, step.short_name())],
+        styled(sign_role, sign),
+        styled(role, step.short_name()),
         styled(StyleRole::Dim, step.role().map_or("", PlannedRole::label)),
         styled(role, from),
         to,
         status.text,
     ]);
     for change in other_changes(step) {
-        let lines = wrapped(format!("{} {}", change.word, change.detail).trim_end(), room.saturating_sub(4));
-        row.below.extend(lines.into_iter().map(|line| styled(StyleRole::Text, format!("    {line}"))));
+        let lines = wrapped(format!("{} {}", change.word, change.detail).trim_end(), room.saturating_sub(2));
+        row.below.extend(lines.into_iter().map(|line| styled(StyleRole::Text, format!("{:LABEL_WIDTH$}  {line}", ""))));
     }
     row
 }
 
-/// Makes the row of a part of a rollback: whether it is taken, what it is, and what becomes of it.
+/// Makes the row of a part of a rollback. The row is the same at every stage, so it never says that the part was restored.
 fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
     let words = all.iter().map(|part| width(&part.word)).max().unwrap_or(0);
-    let fates = all.iter().map(|part| width(&part.fate())).max().unwrap_or(0);
+    let fate = |part: &PlannedPart| if part.is_taken && part.obstacle.is_none() { String::new() } else { part.fate() };
+    let fates = all.iter().map(|part| width(&fate(part))).max().unwrap_or(0);
     let details = all.iter().map(|part| width(&part.detail)).max().unwrap_or(0);
-    let details = details.min(room.saturating_sub(12 + words + fates).max(room / 3));
+    let details = details.min(room.saturating_sub(8 + words + fates).max(room / 3));
     let (mark, role) = match (&part.obstacle, part.is_taken) {
         (Some(_), _) => ("[-]", StyleRole::Warning),
         (None, true) => ("[x]", StyleRole::Text),
         (None, false) => ("[ ]", StyleRole::Dim),
     };
-    Row::line(vec![
-        (role, format!("    {mark} {}", left(&clean(&part.word), words + 2))),
-        (role, left(&middle(&clean(&part.detail), details), details + 2)),
-        if part.is_taken { (StyleRole::Dim, "undone".to_owned()) } else { (role, part.fate()) },
-    ])
+    let text = format!(
+        "{mark} {}{}",
+        left(&clean(&part.word), words + 2),
+        left(&middle(&clean(&part.detail), details), details + 2)
+    );
+    Row::new([Vec::new(), styled(role, text + &fate(part))])
 }
 
 /// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.

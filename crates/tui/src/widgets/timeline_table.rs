@@ -64,7 +64,7 @@ pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'sta
         }
         (false, _) => (StyleRole::Dim, "reading the journal …"),
         (true, _) if !world.knows_events() => (StyleRole::Dim, "reading what this machine saw earlier …"),
-        (true, HistoryScope::Everything) => (StyleRole::Dim, "nothing was recorded yet"),
+        (true, HistoryScope::All) => (StyleRole::Dim, "nothing was recorded yet"),
         (true, _) => (StyleRole::Dim, "no changes yet"),
     }
 }

@@ -28,7 +28,7 @@ async fn held(swarm: &Swarm) -> Desk {
 
 #[tokio::test(start_paused = true)]
 async fn the_footer_leads_to_the_canary_and_out_of_it() {
-    for (key, end, kept) in [("C", "● Done.", 0), ("R", "was rolled back.", 5)] {
+    for (key, end, kept) in [("C", "✓ Done.", 0), ("R", "was rolled back.", 5)] {
         let swarm = shop("");
         let before = running(&swarm, "1").await;
         let mut desk = held(&swarm).await;

@@ -34,7 +34,7 @@ async fn a_key_ends_the_watch_and_the_waiting_plan_follows() {
         assert!(desk.text().contains("still waiting for tasks or a check"), "{}", desk.text());
         desk.wait("the key", 90, |text| text.contains(OFFER)).await;
         desk.press("E");
-        desk.wait("the second change", 10, |text| text.contains("starting") && text.contains("PROGRESS")).await;
+        desk.wait("the second change", 10, |text| text.contains("restarting") && text.contains("PROGRESS")).await;
         let all = changes(&operator).await;
         let told = [&all[0]["outcome"], &all[1]["outcome"], &all[1]["orders"][0]["order"]];
         assert_eq!(told, ["running", "done", "end the watch"], "{all:#}");

@@ -119,7 +119,7 @@ async fn nothing_advises_moving_tasks_onto_a_suspect_node() {
     pass(30).await;
     incident.set_node_3("active");
     pass(600).await;
-    let (_operator, mut desk) = open(&incident, "node-3").await;
+    let (_operator, mut desk) = open(&incident, "services healthy").await;
     desk.press("tab");
     desk.wait("the advice, while the node is well", 30, |text| text.contains("unevenly")).await;
     incident.set_node_3("crashing");
@@ -173,7 +173,7 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     }
     assert!(!desk.text().contains("Roll back to"), "{}", desk.text());
     desk.press("B");
-    desk.wait("the revisions", 10, |text| text.contains("Revisions of")).await;
+    desk.wait("the revisions", 10, |text| text.contains("Image of")).await;
     assert_eq!(
         desk.lines().iter().filter(|row| row.contains("✖ runs now, failing") || row.contains("✖ failed")).count(),
         2,

@@ -98,7 +98,7 @@ async fn the_tasks_from_before_a_redeploy_do_not_count_as_new() {
     desk.wait("the plan", 20, |text| text.contains("preview")).await;
     desk.press("w a");
     desk.wait("the first task", 60, |text| text.contains("0 of 1 tasks run as planned;")).await;
-    assert!(desk.text().contains("◐ starting on") && !desk.text().contains("● starting"), "{}", desk.text());
+    assert!(desk.text().contains("◐ restarting on") && !desk.text().contains("● restarting"), "{}", desk.text());
     desk.wait("the end", 120, |text| text.contains("Done.")).await;
 }
 

@@ -32,8 +32,8 @@ async fn one_image_for_services_of_two_groups() {
     let mut desk = pick(&operator, "2").await;
     assert!(desk.text().contains("3 services, 2 groups"), "{}", desk.text());
     desk.press("w a");
-    desk.wait("the first group", 30, |text| text.contains("▌◐ a ")).await;
-    desk.wait("the second group", 120, |text| text.contains("✓ b ") && text.contains("▌◐ whole")).await;
+    desk.wait("the first group", 30, |text| text.contains("▌      ◐  a ")).await;
+    desk.wait("the second group", 120, |text| text.contains("✓  b ") && text.contains("▌      ◐  whole")).await;
     desk.wait("the end", 120, |text| text.contains("the changes of all 2 groups succeeded")).await;
     for spec in swarm.specs(&MARKED).await {
         assert!(spec.contains("r.example:5000/app:2@sha256:"), "{spec}");

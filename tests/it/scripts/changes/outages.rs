@@ -158,7 +158,7 @@ async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
     desk.press("enter");
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.press("w a");
-    let sign = if matches!(phase, Phase::Settle) { " watching" } else { " starting on" };
+    let sign = if matches!(phase, Phase::Settle) { " watching" } else { " restarting on" };
     let screens = RefCell::new(Vec::new());
     desk.wait("the outcome", 240, |text| {
         is_due.fetch_or(text.contains(sign), Ordering::SeqCst);

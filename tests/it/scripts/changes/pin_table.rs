@@ -106,7 +106,7 @@ async fn a_database_shows_which_level_decides() {
     let mut desk = Desk::open(&operator, (100, 24));
     desk.wait("the list", 10, |text| text.contains("storefront")).await;
     desk.press("/ l e d g e r enter home p");
-    desk.wait("the table", 10, |text| text.contains("NEWEST")).await;
+    desk.wait("the table", 10, |text| text.contains("newer: 17.10")).await;
     for tag in ["17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1"] {
         desk.press("enter");
         desk.key_in(tag);

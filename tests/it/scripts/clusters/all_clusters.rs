@@ -173,7 +173,7 @@ async fn one_image_is_replaced_in_all_clusters() {
         let mut desk = pick(&[("prod", &here.given), ("edge", &there.given)], size, "settle_seconds = 0\n").await;
         desk.press("w a");
         desk.wait("the first cluster", 30, |text| text.contains("[prod]") && text.contains("PROGRESS")).await;
-        desk.wait("the second cluster", 60, |text| text.contains("[edge]") && text.contains("✓ web")).await;
+        desk.wait("the second cluster", 60, |text| text.contains("[edge]") && text.contains("✓  web")).await;
         desk.wait("the end", 60, |text| text.contains("the changes of all 2 groups succeeded")).await;
         for swarm in [&prod, &edge] {
             assert!(swarm.spec("shop_web").await.contains("app:2@sha256:"), "{size:?}");
@@ -196,7 +196,7 @@ async fn a_cluster_that_no_longer_answers_keeps_itself_and_the_next_ones_as_they
     let given = [("prod", &here.given), ("edge", &there.given), ("lab", &last.given)];
     let mut desk = pick(&given, (120, 40), "settle_seconds = 60\n").await;
     desk.press("w a");
-    desk.wait("the first cluster", 30, |text| text.contains("▌◐ web")).await;
+    desk.wait("the first cluster", 30, |text| text.contains("▌      ◐  web")).await;
     is_silent.store(true, Ordering::SeqCst);
     let said = "not applied to shop in edge, shop in lab: cluster edge does not answer";
     desk.wait("the reason", 300, |text| text.contains(said)).await;

@@ -315,7 +315,7 @@ async fn answers_that_show_no_service_make_the_picture_no_younger() {
     desk.wait("first screen", 10, |text| text.contains("storefront")).await;
     is_lost.store(true, Ordering::SeqCst);
     desk.idle(130).await;
-    assert!(desk.text().contains("data is 2m old") && desk.text().contains("? node-2"), "{}", desk.text());
+    assert!(desk.text().contains("data is 2m old") && desk.text().contains("nodes ???"), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

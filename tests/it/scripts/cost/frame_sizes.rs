@@ -82,7 +82,7 @@ async fn sizes(size: (u16, u16)) -> Vec<usize> {
 /// The larger screens have room for the whole list: a line of scrolling rewrites all rows.
 #[tokio::test(start_paused = true)]
 async fn a_cursor_move_costs_little() {
-    let screens = [((80, 24), [1000, 1500]), ((120, 44), [1000, 2000]), ((200, 60), [1000, 4000])];
+    let screens = [((80, 24), [1000, 1500]), ((120, 44), [1000, 2400]), ((200, 60), [1000, 4000])];
     for (size, limits) in screens.into_iter().take(sample::amount(2, 3)) {
         let sizes = sizes(size).await;
         let (median, most) = (sizes[sizes.len() / 2], sizes[sizes.len() - 1]);

@@ -5,7 +5,6 @@ mod svg;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use pinnace_tui::config::{StyleRole, Theme};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
@@ -40,20 +39,23 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
     desk.wait("one incident", 600, |text| text.contains("1 of 18 needs attention") && !text.contains("up-again")).await;
     let mut frames = vec![(captioned(&desk, "", "A service crashes, and the pane says why."), 4)];
     desk.press("R");
-    desk.wait("the plan", 10, |text| text.contains("preview")).await;
-    frames.push((captioned(&desk, "R", "plans the rollback. Nothing has changed yet."), 3));
+    desk.wait("the plan and its chart", 10, |text| text.contains("preview") && text.contains('▅')).await;
+    assert!(desk.text().contains("been failing since"), "{}", desk.text());
+    frames.push((captioned(&desk, "R", "plans the rollback. Nothing has changed yet."), 4));
     desk.press("a");
-    for (stage, seconds) in [("starting on", 1), ("watching", 1), ("Done.", 2)] {
+    for (stage, seconds) in [("restarting on", 1), ("watching", 2), ("Done.", 2)] {
         desk.wait(stage, 60, |text| text.contains(stage)).await;
         frames.push((captioned(&desk, "a", "applies it, and watches the new task."), seconds));
     }
+    desk.idle(90).await;
+    assert!(desk.text().contains("no service is in trouble") && desk.text().contains(" requests"), "{}", desk.text());
+    frames.push((captioned(&desk, "", "The chart shows that requests are served again."), 4));
     desk.press("esc");
-    let is_green = |text: &str| text.contains("18 services healthy") && text.contains("ready to serve");
+    let is_green = |text: &str| text.contains("18 services healthy") && text.contains("GET /api/cart");
     desk.wait("the healthy swarm", 120, is_green).await;
     assert!(!desk.text().contains('✖'), "{}", desk.text());
-    frames.push((captioned(&desk, "esc", "returns to the list."), 4));
-    let terminal = Style::new().fg(Color::Rgb(0xdd, 0xdd, 0xdd)).bg(Color::Rgb(0x16, 0x18, 0x1d));
-    compare_file("demo-incident", &svg::animation(&frames, terminal));
+    frames.push((captioned(&desk, "esc", "returns to the list."), 3));
+    compare_file("demo-incident", &svg::animation(&frames, &svg::TERMINALS[0]));
 }
 
 /// Returns the screen, and below it the key that was pressed last.
@@ -91,11 +93,8 @@ async fn the_screenshots_of_the_readme_show_the_pins_of_a_stack() {
 }
 
 fn compare_picture(name: &str, desk: &Desk) {
-    let state = desk.state();
-    for (shade, theme) in [("dark", "night"), ("light", "day")] {
-        let (theme, _) = Theme::load(theme, &[]);
-        let buffer = crate::drawing::draw_at(&state, (state.model.size.width, state.model.size.height), &theme);
-        compare_file(&format!("{name}-{shade}"), &svg::svg(&buffer, theme.style(StyleRole::Screen)));
+    for terminal in &svg::TERMINALS {
+        compare_file(&format!("{name}-{}", terminal.name), &svg::svg(&desk.buffer(), terminal));
     }
 }
 
@@ -145,14 +144,15 @@ async fn a_held_cursor_key_reads_no_log_of_the_rows_that_it_passes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_selection_keeps_its_colours_and_names_align() {
+async fn the_selection_keeps_its_colours_and_a_standalone_service_is_not_indented() {
     let (_swarm, operator) = demo();
     let desk = arrive(&operator, (200, 60)).await;
     let ((bar, y), cells) = (place(&desk, "▌"), desk.buffer());
     let row: Vec<_> = (bar..bar + 60).map(|x| &cells[(x, y)]).collect();
     assert!(row.iter().all(|cell| cell.bg == Color::Indexed(237) && !cell.modifier.contains(Modifier::REVERSED)));
     assert!(row.iter().any(|cell| cell.fg == Color::Indexed(210)) && row.iter().all(|cell| cell.fg != Color::Reset));
-    assert_eq!(place(&desk, "● cart").0, place(&desk, "● cron-box").0);
+    assert_eq!(place(&desk, "▾ shop").0, place(&desk, "● cron-box").0);
+    assert_eq!(place(&desk, "● cart").0, place(&desk, "● cron-box").0 + 2);
 }
 
 #[tokio::test(start_paused = true)]
@@ -182,9 +182,10 @@ async fn a_plan_keeps_its_sources_digests_and_codes_one_key_away() {
     let brief = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run"]).await.out];
     desk.press("D");
     let full = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run", "--verbose"]).await.out];
-    for (brief, full) in brief.iter().zip(&full) {
+    // The console keeps the reminder for the result.
+    for ((brief, full), reminders) in brief.iter().zip(&full).zip([0, 1]) {
         assert!(brief.contains("2.8.1 → 2.8.0") && !brief.contains("hint:"), "{brief}");
-        assert_eq!(brief.matches("in your stack file too").count(), 1, "{brief}");
+        assert_eq!(brief.matches("in your stack file too").count(), reminders, "{brief}");
         for detail in ["previous spec", "@", "will-be-overwritten"] {
             assert!(!brief.contains(detail) && full.contains(detail), "{detail}:\n{brief}\n{full}");
         }

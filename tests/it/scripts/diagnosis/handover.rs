@@ -152,7 +152,7 @@ async fn a_plan_waits_for_the_change_of_another_service() {
     desk.press("enter G d");
     desk.wait("the plan", 30, |text| text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the rollout", 30, |text| text.contains("▌◐ web")).await;
+    desk.wait("the rollout", 30, |text| text.contains("▌      ◐  web")).await;
     desk.press("esc esc /");
     desk.type_in("shop_one");
     desk.press("enter G");

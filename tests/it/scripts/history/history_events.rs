@@ -40,9 +40,7 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
         desk.wait("the first screen", 10, |text| text.contains("shop")).await;
         desk.press("h");
         desk.wait("the events", 10, |text| {
-            text.contains("0 changes by pinnace, 2 other events")
-                && text.contains("a: bad (was 1)")
-                && text.contains("drained")
+            text.contains(" 5 events ╮") && text.contains("a: bad (was 1)") && text.contains("drained")
         })
         .await;
         desk.pass(3000, |_| ()).await;
@@ -93,7 +91,7 @@ async fn a_signal_is_no_order_of_a_person() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.plan("2").await;
     desk.press("s a");
-    desk.wait("the change", 30, |text| text.contains("◐ starting")).await;
+    desk.wait("the change", 30, |text| text.contains("◐ restarting")).await;
     desk.hang_up().await;
     let view = swarm.at("node-3").run(&["history", "storefront", "--json"]).await.exit(0).json();
     let orders = view["changes"][0]["orders"].as_array().unwrap();

@@ -69,7 +69,7 @@ async fn an_image_that_crashed_is_never_the_way_back() {
     desk.press("enter");
     desk.wait("the plan to what ran", 30, |text| text.contains("preview")).await;
     let text = desk.text();
-    let unit = text.lines().find(|line| line.contains("▌! a ")).unwrap_or_default();
+    let unit = text.lines().find(|line| line.contains("▌      !  a ")).unwrap_or_default();
     assert!(unit.contains("  1  ") && !unit.contains("bad"), "{text}");
 }
 

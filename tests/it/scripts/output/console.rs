@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::report::summary::Status;
+use pinnace_tui::action::KeyContext;
 use ratatui::style::Modifier;
 
 use super::{Terminal, backend, scenario};
@@ -15,7 +16,7 @@ const HEIGHTS: [u16; 3] = [24, 40, 50];
 const STATES: [&str; 6] = ["ok", "crash-loop", "failing", "paused", "finished", "updating"];
 
 /// The keys that open each screen from the list, where the cursor is on a service that crashes.
-const SCREENS: [&str; 19] = [
+pub(super) const SCREENS: [&str; 19] = [
     "",
     "tab",
     "tab enter",
@@ -54,18 +55,18 @@ fn in_a_cloud() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-fn swarms() -> [(Swarm, Operator); 3] {
+pub(super) fn swarms() -> [(Swarm, Operator); 3] {
     [cluster(0, "mgr-1"), cluster(2, "mgr-1"), in_a_cloud()]
 }
 
-async fn open(desk: &mut Desk, keys: &str) {
+pub(super) async fn open(desk: &mut Desk, keys: &str) {
     for key in keys.split(' ') {
         desk.press(key);
         desk.idle(3).await;
     }
 }
 
-async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
+pub(super) async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
     let mut desk = Desk::open(operator, size);
     desk.wait("the trouble", 10, |text| text.contains("▌") && text.contains(" attention ╮")).await;
     desk.idle(3).await;
@@ -153,8 +154,12 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
                 let (table, text) = (ShownTable::of(&desk), desk.text());
                 assert_cells_are_apart(&table, &text);
 
-                // The pin table keeps the heading of its column for the first edit.
-                let most = if table.headings.contains("PIN") { "  PIN (NEWEST)  ".len() } else { 5 };
+                // The pin table keeps the room of its column for the first edit.
+                let most = if ["PIN", "UPDATE"].iter().any(|pin| table.headings.contains(pin)) {
+                    "  new build  ".len()
+                } else {
+                    5
+                };
                 let is_cut = table.words().iter().any(|word| word.trim_matches('…').contains('…'));
                 assert!(!is_cut || table.widest_gap() <= most, "`{keys}` at {size:?}:\n{text}");
 
@@ -174,12 +179,24 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
     }
 }
 
-/// Returns what must not move: the headings, and the lines and columns of the borders.
-fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>) {
+/// Returns what must not move: the headings, the lines and columns of the borders, and the first word of each row.
+fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>, Vec<String>) {
     let corners = |(y, line): (usize, &String)| {
         line.chars().enumerate().filter(|(_, c)| "╭├".contains(*c)).map(|(x, _)| (x, y)).collect::<Vec<_>>()
     };
-    (ShownTable::of(desk).headings, desk.lines().iter().enumerate().flat_map(corners).collect())
+    // The words of a note below a service may change, but its line may not.
+    let first_word = |row: &Vec<char>| {
+        let row: String = row.iter().collect();
+        let is_note = desk.screen() == KeyContext::Fleet && row.starts_with("      ") && !row.trim().is_empty();
+        let word = row.split_whitespace().find(|word| word.contains(char::is_alphanumeric));
+        if is_note { "a note" } else { word.unwrap_or_default() }.to_owned()
+    };
+    let table = ShownTable::of(desk);
+    // The usage is sorted by its figures, and a long change scrolls to keep the running step in view.
+    let follows =
+        desk.screen() == KeyContext::Usage || (desk.screen() == KeyContext::Change && desk.text().contains('┃'));
+    let rows = table.rows.iter().filter(|_| !follows).map(first_word).collect();
+    (table.headings, desk.lines().iter().enumerate().flat_map(corners).collect(), rows)
 }
 
 async fn assert_holds_still(desk: &mut Desk, seconds: u64, what: &str) {
@@ -422,9 +439,9 @@ async fn no_row_moves_when_a_plan_is_applied() {
             let last_column = before.headings.find("IMPACT").unwrap();
             // The sign of a step and its last column are what changes.
             let cells = |table: &ShownTable| -> Vec<String> {
-                let is_heading = |row: &[char]| row[1] != ' ';
-                let end = |row: &[char]| if is_heading(row) { 4 } else { last_column };
-                table.rows.iter().map(|row| row[2..end(row)].iter().collect()).collect()
+                let is_step = |row: &[char]| row[0] == ' ' && row.iter().collect::<String>().trim().contains("  ");
+                let part = |row: &[char]| if is_step(row) { 9..last_column } else { 0..6 };
+                table.rows.iter().map(|row| row[part(row)].iter().collect()).collect()
             };
             while desk.text().contains("to acknowledge") {
                 desk.press("w");
@@ -437,7 +454,9 @@ async fn no_row_moves_when_a_plan_is_applied() {
                 desk.wait(stage, 30, |text| text.contains(stage)).await;
                 let after = ShownTable::of(&desk);
                 assert_eq!(after.headings.replace("PROGRESS", "IMPACT  "), before.headings);
-                let shared = before.rows.len().min(after.rows.len());
+                // A plan with warnings may have had fewer rows above its summary.
+                let shared =
+                    before.rows.len().min(after.rows.len()) - if before.rows.len() == after.rows.len() { 0 } else { 3 };
                 assert_eq!(cells(&after)[..shared], cells(&before)[..shared], "{}", desk.text());
             }
         }

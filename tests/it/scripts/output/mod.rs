@@ -2,11 +2,13 @@
 
 mod builds;
 mod console;
+mod cursor;
 mod deploys;
 pub(super) mod hints;
 mod notes;
 mod reading;
 mod serving;
+mod stages;
 mod writing;
 
 use std::fmt::Write as _;

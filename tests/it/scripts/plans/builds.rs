@@ -307,6 +307,6 @@ async fn each_older_build_is_marked_whatever_its_place_by_name() {
     let mut desk = console(&operator).await;
     desk.press("I");
     let is_marked =
-        |text: &str, build| text.lines().any(|line| line.contains(&short(build)) && line.contains("! older build"));
+        |text: &str, build| text.lines().any(|line| line.contains(&short(build)) && line.contains("  older build"));
     desk.wait("a mark on each", 30, |text| (52..=58).all(|build| is_marked(text, build))).await;
 }

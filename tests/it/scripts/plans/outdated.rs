@@ -101,7 +101,7 @@ async fn marked_rows_become_updates() {
     desk.wait("the rows", 30, |text| text.contains("4 of 4 services can be updated") && text.contains("built 20"))
         .await;
     assert!(desk.text().contains("[1.6.2]") && desk.text().contains("new build"), "{}", desk.text());
-    desk.press("* right");
+    desk.press("* * right");
     desk.wait("the stray tag's age", 30, |text| text.contains("[1.7.0]")).await;
     desk.press("space space enter");
     desk.wait("the plan", 30, |text| text.contains("1.7.0") && text.contains("8.0.41") && text.contains("apply")).await;

@@ -134,7 +134,7 @@ async fn the_list_plans_the_revision_under_the_cursor() {
         desk.press("B");
         row(&mut desk, "failing environment MODE").await;
         desk.press("enter");
-        row(&mut desk, "[x] environment SIM_BEHAVIOUR undone").await;
+        row(&mut desk, "[x] environment SIM_BEHAVIOUR").await;
     }
 }
 
@@ -147,14 +147,14 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         println!("{}", desk.text());
         desk.press("R");
         row(&mut desk, "preview").await;
-        assert!(has_row(&desk.text(), "preview · about") && has_row(&desk.text(), "[x] environment MODE undone"));
+        assert!(has_row(&desk.text(), "preview · about") && has_row(&desk.text(), "[x] environment MODE"));
         desk.press("down");
         row(&mut desk, "space toggle").await;
         desk.press("space space space");
         row(&mut desk, "[ ] environment MODE stays").await;
         desk.press("w a");
         row(&mut desk, "Done.").await;
-        assert!(has_row(&desk.text(), "[x] environment SIM_BEHAVIOUR undone") && !desk.text().contains("redeploy"));
+        assert!(has_row(&desk.text(), "[x] environment SIM_BEHAVIOUR") && !desk.text().contains("redeploy"));
         let spec = swarm.spec("site_web").await;
         assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     }
@@ -175,7 +175,7 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
     row(&mut desk, "R roll back MODE").await;
     desk.press("R");
-    row(&mut desk, "[x] environment MODE undone").await;
+    row(&mut desk, "[x] environment MODE").await;
     desk.press("j space");
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("v");
@@ -184,11 +184,11 @@ async fn a_healthy_service_is_offered_its_last_deploy_by_parts() {
     desk.press("esc");
     row(&mut desk, "* restore all").await;
     desk.press("*");
-    row(&mut desk, "[x] environment MODE undone").await;
+    row(&mut desk, "[x] environment MODE").await;
     desk.press("space");
     row(&mut desk, "[ ] environment MODE stays").await;
     desk.press("space");
-    row(&mut desk, "[x] environment MODE undone").await;
+    row(&mut desk, "[x] environment MODE").await;
     row(&mut desk, "preview").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
@@ -285,9 +285,9 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     desk.press("d");
     row(&mut desk, "preview").await;
     desk.press("w a");
-    row(&mut desk, "◐ starting").await;
+    row(&mut desk, "◐ restarting").await;
     desk.press("R");
-    let is_whole = |line: &str| line.contains("▌◐ api") && line.contains("rolling back") && !line.contains('…');
+    let is_whole = |line: &str| line.contains("▌      ◐  api") && line.contains("rolling back") && !line.contains('…');
     desk.wait("the last phase", 90, |text| text.lines().any(is_whole)).await;
 }
 

@@ -88,7 +88,7 @@ async fn a_later_outage_does_not_lead_back_to_it() {
         desk.pass(2000, |_| ()).await;
         assert!(!desk.text().contains("undo rollback"), "{}", desk.text());
         desk.press("R");
-        desk.wait("the list", 10, |text| text.contains("Revisions of") && text.contains("rolled back")).await;
+        desk.wait("the list", 10, |text| text.contains("Image of") && text.contains("rolled back")).await;
     }
 }
 

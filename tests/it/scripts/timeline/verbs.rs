@@ -158,7 +158,7 @@ async fn the_console_calls_no_step_done_while_it_is_too_early() {
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
-    let is_step = |line: &str| line.contains("? api") && line.contains("too early");
+    let is_step = |line: &str| line.contains("?  api") && line.contains("too early");
     desk.wait("the end of the watch", 150, |text| text.lines().any(is_step)).await;
 }
 

@@ -54,6 +54,16 @@ impl Step {
         self.notes.iter().filter_map(|note| Impact::of_note(&note.code, note.rank)).min()
     }
 
+    /// True if the service could not be rolled back after this step, whatever other risks the step has.
+    pub fn has_no_rollback(&self) -> bool {
+        self.notes.iter().any(|note| Impact::of_note(&note.code, note.rank) == Some(Impact::NoRollback))
+    }
+
+    /// True if the operator has left the step out of its plan.
+    pub fn is_left_out(&self) -> bool {
+        self.notes.iter().any(|note| note.code == "left-out")
+    }
+
     /// Returns the note which says that some tasks of the service run throughout the step.
     pub fn rolling_note(&self) -> Option<&StepNote> {
         let note = self.notes.iter().find(|note| ["rolling", "start-first"].contains(&note.code.as_str()));

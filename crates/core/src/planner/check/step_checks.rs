@@ -186,8 +186,12 @@ fn overwritten(
         hosts => format!("once its server on {} is back, ", join_names(hosts, NAMED)),
     };
     let hint = match input.goal {
-        Goal::Pins { .. } => Flag::ViaControlPlane + " makes it last",
-        _ => Hint::from(when) + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane]) + " makes it last",
+        Goal::Pins { .. } => Flag::ViaControlPlane + " makes the change permanent",
+        _ => {
+            Hint::from(when)
+                + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane])
+                + " makes the change permanent"
+        }
     };
     let message = format!("the control plane's next task {undoes} this change");
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))

@@ -36,7 +36,7 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
             Some(code) if input.allows(code) => "you allowed this; it is recorded in the change's reason",
             Some(code) => {
                 error.guess = Some(Guess::Blocks);
-                error.hint = error.hint.clone() + "; if you know better: " + Flag::Allow(code.to_string());
+                error.hint = error.hint.clone() + "; to override this check: " + Flag::Allow(code.to_string());
                 continue;
             }
             None if error.is(Code::SimilarStack) && input.allows(Code::SimilarStack) => "you allowed this",

@@ -97,6 +97,10 @@ impl Screen for ActivityState {
         vec![Action::Logs, Action::Rollback, Action::History]
     }
 
+    fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
+        model.is_in_use().then(|| (self.cluster, self.group.clone()))
+    }
+
     fn in_view(&self, model: &Model, _: ClusterId) -> Vec<ServiceId> {
         model.clusters[self.cluster].world.member_ids(&self.group).iter().take(model.page()).cloned().collect()
     }

@@ -1,5 +1,6 @@
 //! The screen of a change: running, unfinished or finished.
 
+mod batch;
 mod view;
 
 use std::borrow::Cow;
@@ -30,7 +31,7 @@ use ratatui::Frame;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::model::Model;
-use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find, runs_elsewhere};
+use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find, runs_unattended};
 use crate::model::clusters::ClusterId;
 use crate::model::selection::{FixSource, Selection};
 use crate::model::unavailable::Unavailable;
@@ -39,6 +40,8 @@ use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::widgets::change_page::charted_group;
+use crate::widgets::step_table::StepPlace;
 use crate::widgets::{hint, step_table};
 
 /// The state of the change screen: which change it shows, and the chosen step.
@@ -48,8 +51,8 @@ pub struct ChangeScreenState {
     pub group: GroupKey,
     /// The change shown.
     pub id: ChangeKey,
-    /// The index of the step that the operator chose; `None` follows the step that needs attention.
-    pub unit: Option<usize>,
+    /// The row that the operator chose, in any plan of the batch; `None` follows the step that needs attention.
+    pub(crate) chosen: Option<StepPlace>,
     /// The log of the first task that failed in that step.
     pub failed: Option<FailedTaskLog>,
     /// The operator's reason for taking the change over; may be empty.
@@ -69,7 +72,7 @@ impl ChangeScreenState {
             cluster,
             group,
             id,
-            unit: None,
+            chosen: None,
             failed: None,
             why: String::new(),
             named: None,
@@ -80,12 +83,35 @@ impl ChangeScreenState {
 
     /// Returns the newest task of the step in view that has a container, while that step runs here.
     fn new_task<'a>(&self, seen: &'a ShownChange<'_>) -> Option<&'a TaskLine> {
-        let step = seen.progress.steps.get(self.unit.or(seen.focus())?)?;
+        let step = seen.progress.steps.get(self.selected_step(seen)?)?;
         let is_moving = seen.is_running() && step.ended.is_none() && seen.progress.asking.is_none();
         let is_up = |task: &&TaskLine| {
             task.fresh && task.service.is_empty() && matches!(task.state.as_str(), "starting" | "running")
         };
         step.tasks.iter().filter(is_up).max_by_key(|task| task.since).filter(|_| is_moving)
+    }
+
+    /// Returns what is selected within the screen's own change.
+    fn own_selection<'a>(&self, model: &'a Model) -> Selection<'a> {
+        let shown = shown(model, self);
+        let one = &model.clusters[self.cluster];
+        let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
+        let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
+        selection.change = match &self.id {
+            ChangeKey::Change(change) => Some(change.clone()),
+            ChangeKey::Plan(_) => None,
+        };
+        selection.fix = match &shown {
+            Some(seen) if seen.progress.ended.as_ref().is_some_and(|(ended, _)| *ended != ChangeState::Done) => {
+                Err(Unavailable::NotDone)
+            }
+            seen => seen.as_ref().and_then(|seen| seen.plan).map(FixSource::Plan).ok_or(Unavailable::Reading),
+        };
+        let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
+        match self.selected_step(seen).and_then(|at| plan.steps.get(at)) {
+            Some(step) => selection.with_step(one, step).with_image_after(plan, step),
+            None => selection,
+        }
     }
 
     /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
@@ -137,7 +163,7 @@ impl ChangeScreenState {
     fn offers(&self, model: &Model, order: OperatorCommand) -> bool {
         let seen = shown(model, self).filter(|seen| seen.is_left_open() || seen.progress.asking.is_some());
         // What another console carries out needs no order; the screen names the keys.
-        let is_elsewhere = |seen: &ShownChange<'_>| seen.is_left_open() && seen.entry.is_some_and(runs_elsewhere);
+        let is_elsewhere = |seen: &ShownChange<'_>| seen.is_left_open() && seen.entry.is_some_and(runs_unattended);
         seen.is_none_or(|seen| is_offered(order, &seen) && !is_elsewhere(&seen))
     }
 }
@@ -149,8 +175,6 @@ pub struct ShownChange<'a> {
     pub plan: Option<&'a Plan>,
     /// The progress: live if this console runs the change, else read from the journal.
     pub progress: Cow<'a, Progress>,
-    /// The largest share of the work that was done at any time, in thousandths; 0 for a change of another tool.
-    pub reached: u64,
     /// The stage in this console; `None` for a change of another process, known from the journal only.
     pub stage: Option<&'a ChangeStage>,
     /// The change's entry in the journal, once it has one.
@@ -163,8 +187,8 @@ pub struct ShownChange<'a> {
     pub edited: BTreeSet<usize>,
     /// The steps whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: BTreeSet<usize>,
-    /// The ids of the services that needed attention when this console requested the change.
-    pub troubled_before: Option<&'a BTreeSet<ServiceId>>,
+    /// What only the console that has carried the change out knows.
+    pub local: Option<&'a LocalChange>,
 }
 
 impl ShownChange<'_> {
@@ -247,7 +271,7 @@ impl ShownChange<'_> {
 
     /// Returns whether a service needed attention when the change began, as far as this console or the plan knows.
     pub(crate) fn needed_attention_before(&self, service: &ServiceId) -> bool {
-        if let Some(known) = self.troubled_before {
+        if let Some(known) = self.local.and_then(|local| local.troubled_before.as_ref()) {
             return known.contains(service);
         }
         let mut steps = self.plan.into_iter().flat_map(|plan| &plan.steps);
@@ -335,23 +359,10 @@ impl Screen for ChangeScreenState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let shown = shown(model, self);
-        let one = &model.clusters[self.cluster];
-        let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
-        let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
-        selection.change = match &self.id {
-            ChangeKey::Change(change) => Some(change.clone()),
-            ChangeKey::Plan(_) => None,
-        };
-        selection.fix = match &shown {
-            Some(seen) if seen.progress.ended.as_ref().is_some_and(|(ended, _)| *ended != ChangeState::Done) => {
-                Err(Unavailable::NotDone)
-            }
-            seen => seen.as_ref().and_then(|seen| seen.plan).map(FixSource::Plan).ok_or(Unavailable::Reading),
-        };
-        let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
-        match self.unit.or(seen.focus()).and_then(|at| plan.steps.get(at)) {
-            Some(step) => selection.with_step(one, step).with_image_after(plan, step),
+        let selected = self.at_cursor(model);
+        let selection = selected.own_selection(model);
+        match self.chosen.and_then(|place| self.batch.get(place.plan)?.1.steps.get(place.step)) {
+            Some(step) => selection.with_step(&model.clusters[selected.cluster], step),
             None => selection,
         }
     }
@@ -393,10 +404,10 @@ impl Screen for ChangeScreenState {
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         let Some(seen) = shown(model, self) else { return ActionOutcome::NotMine };
-        let (focus, steps) = (self.unit.or(seen.focus()).unwrap_or(0), seen.progress.steps.len());
+        let cursor = self.cursor(&seen);
         match action {
             Action::Stop => stop(model, self, effects),
-            Action::Details => return ActionOutcome::show(unit_text(model, self)),
+            Action::Details => return ActionOutcome::show(unit_text(model, &self.at_cursor(model))),
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
             Action::Copy => {
                 let id = match &self.id {
@@ -407,12 +418,17 @@ impl Screen for ChangeScreenState {
             }
             Action::NextTrouble | Action::PreviousTrouble => {
                 let failed = |at: &usize| seen.progress.steps.get(*at).is_some_and(|unit| unit.failure.is_some());
-                self.unit = (1..=steps).map(|step| (focus + step) % steps).find(failed).or(self.unit);
+                let steps = seen.progress.steps.len();
+                let next = (1..=steps).map(|step| (cursor.step + step) % steps).find(failed);
+                self.chosen = next.map(|step| StepPlace { plan: self.place, step, part: None }).or(self.chosen);
             }
             _ => {
-                let page = model.page();
-                let Some(at) = motion::moved(action, focus, steps, page) else { return ActionOutcome::NotMine };
-                self.unit = Some(at);
+                let places = view::cursor_places(model, self, &seen);
+                let here = places.iter().position(|place| *place == cursor).unwrap_or(0);
+                let Some(row) = motion::moved(action, here, places.len(), model.page()) else {
+                    return ActionOutcome::NotMine;
+                };
+                self.chosen = places.get(row).copied();
             }
         }
         ActionOutcome::Handled
@@ -485,7 +501,7 @@ impl Screen for ChangeScreenState {
         let Some(seen) = shown(model, self) else { return };
 
         // The log of the first failed task is requested once there is one, unless it was read before.
-        let Some(step) = self.unit.or(seen.focus()) else { return };
+        let Some(step) = self.selected_step(&seen) else { return };
         let state = seen.progress.steps.get(step).map(|progress| progress.state);
         let is_known = self.failed.as_ref().is_some_and(|known| known.unit == step);
         if is_known || matches!(state, None | Some(StepState::Untouched | StepState::Done)) {
@@ -521,6 +537,11 @@ impl Screen for ChangeScreenState {
             .chain(shown(model, self).and_then(held))
             .chain(cause::queries(&one.world, &one.facts, failed))
             .collect()
+    }
+
+    fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
+        let seen = shown(model, self).filter(|seen| model.is_in_use() || seen.is_running())?;
+        Some((self.cluster, charted_group(&model.clusters[self.cluster].world, seen.plan?)?))
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {
@@ -687,10 +708,8 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     let edited = edited_by_others(plan, &progress, &cluster.world);
     // While somebody carries the change out, the lists may be older than its journal.
     let contradicted = if is_abandoned { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
-    let reached = local.map_or(0, |local| local.reached);
     let stage = local.map(|local| &local.stage);
-    let troubled_before = local.and_then(|local| local.troubled_before.as_ref());
-    Some(ShownChange { plan, progress, reached, stage, entry, history, offset, edited, contradicted, troubled_before })
+    Some(ShownChange { plan, progress, stage, entry, history, offset, edited, contradicted, local })
 }
 
 /// Returns the first known task that ran and failed with the image that the step brings.
@@ -722,7 +741,7 @@ fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Optio
 
 pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<TextDialog> {
     let seen = shown(model, screen)?;
-    let at = screen.unit.or(seen.focus()).unwrap_or(0);
+    let at = screen.selected_step(&seen).unwrap_or(0);
     let step = seen.progress.steps.get(at)?;
     let mut lines = Vec::new();
     let planned = seen.plan.and_then(|plan| plan.steps.get(at));

@@ -1,14 +1,15 @@
-//! The view of a change: the table of its plan with the progress of each step, and in the pane its outcome or open question,
-//! then the selected step's tasks and log.
+//! The view of a change: the table of its plan with the progress of each step, and the summary. The pane has what went wrong or the
+//! open question, then the selected step's tasks and log, and at the end the reminders.
 
 mod outcome;
 mod progress;
+mod summary;
 mod unit;
 
 use pinnace_core::change::{OperatorCommand, Question};
 use pinnace_core::plan::{Step, StepState};
 use pinnace_core::reference::image_at;
-use pinnace_core::swarm::GroupKind;
+use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -23,9 +24,11 @@ use crate::model::Model;
 use crate::model::changes::{self, ChangeStage, StopRequest, find};
 use crate::screens::Click;
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
+use crate::widgets::change_page::{ChangePage, WantedLines, charted_group};
 use crate::widgets::line_builder::{LineBuilder, wrapped_lines};
 use crate::widgets::live_log::LiveLog;
 use crate::widgets::pane::{Pane, Title};
+use crate::widgets::step_table::{StepPlace, StepTable};
 use crate::widgets::styled_text::styled;
 use crate::widgets::table::Table;
 use crate::widgets::{frame, hint};
@@ -38,28 +41,32 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenSt
         let pane = Pane::new(model, Title::default());
         return frame::view(frame, model, &model.panes(1, 0), &Title::new("Change"), &table, &pane);
     };
-    let page = ChangeView::new(model, screen, &seen);
-    let steps = page.steps();
-    let mut pane = page.pane();
-    let log = LiveLog::of(model, screen.new_task(&seen).map(|task| task.id.as_str()));
-    let panes = model.halves(steps.lines());
-    let free = panes.pane_lines().saturating_sub(pane.lines.len());
-    log.add(&mut pane, model, free);
+    let view = ChangeView::new(model, screen, &seen);
+    let steps = view.steps();
+    let (page, pane) = view.lay_out(&steps);
     let table = match seen.plan {
         Some(_) if steps.lines() == 0 => Table::empty(StyleRole::Text, "no service changes"),
-        Some(_) => steps.table(&panes, page.cursor(), "PROGRESS"),
+        Some(_) => steps.table(&page.panes, screen.cursor(&seen), "PROGRESS"),
         None => Table::empty(StyleRole::Dim, "its record is not read yet, or is gone"),
     };
-    frame::view(frame, model, &panes, &page.title(), &table, &pane);
+    page.view(frame, model, (&view.title(), &table), Some(&view.summary()), &pane);
+    if let Some(group) = view.charted() {
+        page.view_chart(frame, model, &model.clusters[screen.cluster].world, &group, &screen.plans(&seen));
+    }
 }
 
-/// Returns the index of the step under the cursor, and of the one at a cell of the screen.
+/// Returns the index of the row under the cursor, and of the one at a cell of the screen.
 pub(super) fn click(model: &Model, screen: &ChangeScreenState, column: u16, row: u16) -> Option<Click> {
     let seen = shown(model, screen)?;
-    let page = ChangeView::new(model, screen, &seen);
-    let (steps, cursor) = (page.steps(), page.cursor());
-    let place = steps.place_at(&model.halves(steps.lines()), cursor, column, row)?;
-    (place.plan == cursor.plan).then_some(Click::Item { selected: cursor.step, clicked: place.step })
+    let view = ChangeView::new(model, screen, &seen);
+    let (steps, cursor) = (view.steps(), screen.cursor(&seen));
+    let clicked = steps.place_at(&view.lay_out(&steps).0.panes, cursor, column, row)?;
+    let index = |place| steps.places().iter().position(|own| *own == place);
+    Some(Click::Item { selected: index(cursor)?, clicked: index(clicked)? })
+}
+
+pub(super) fn cursor_places(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> Vec<StepPlace> {
+    ChangeView::new(model, screen, seen).steps().places()
 }
 
 pub(crate) struct ChangeView<'a> {
@@ -74,19 +81,44 @@ impl<'a> ChangeView<'a> {
         Self { model, seen, screen, room: Panes::without_pane(model.body()).room() }
     }
 
-    /// Makes the pane: the outcome or the open question, then the selected step.
-    fn pane(&self) -> Pane<'a> {
-        let focus = self.focus().unwrap_or(0);
-        let name = self.unit_of(focus).map_or_else(|| clean(&self.screen.group.name), |step| clean(step.title()));
-        let by = &self.seen.progress.by;
-        let by = if by.is_empty() { String::new() } else { format!("by {}", clean(by)) };
-        let mut pane = Pane::new(self.model, Title::new(name).with_note(styled(StyleRole::Dim, by)));
+    fn charted(&self) -> Option<GroupKey> {
+        charted_group(&self.model.clusters[self.screen.cluster].world, self.seen.plan?)
+    }
+
+    /// Makes the pane, and divides the screen. Tasks and logs only fill the lines that are free, so that they move no border.
+    fn lay_out(&self, steps: &StepTable) -> (ChangePage, Pane<'a>) {
+        let mut pane = Pane::new(self.model, self.pane_title());
         pane.lines.extend(self.verdict());
         pane.lines.extend(self.question());
-        if let Some(step) = self.seen.progress.steps.get(focus) {
-            self.unit(focus, step, &mut pane.lines);
-        }
-        pane
+        let urgent = pane.lines.len();
+
+        let screen = self.screen.at_cursor(self.model);
+        let seen = shown(self.model, &screen);
+        let selected = seen.as_ref().map(|seen| ChangeView::new(self.model, &screen, seen));
+        let tasks = selected.map(|selected| selected.add_selected_step(&mut pane.lines)).unwrap_or_default();
+        self.add_reminders(&mut pane);
+
+        let has_chart = self.charted().is_some();
+        // The sentence about what a step waits for may take two lines.
+        let needed = pane.lines.len() + if tasks.is_empty() { 0 } else { 2 };
+        let wanted = WantedLines { table: steps.lines(), urgent, pane: needed, has_summary: true, has_chart };
+        let page = ChangePage::new(self.model, wanted);
+        let free = |pane: &Pane<'_>| page.panes.pane_lines().saturating_sub(pane.lines.len());
+        let task = self.screen.new_task(self.seen).filter(|_| screen.place == self.screen.place);
+        let for_log = if task.is_some() { free(&pane) / 3 } else { 0 };
+        pane.lines.extend(tasks.into_iter().take(free(&pane) - for_log));
+        let for_log = free(&pane);
+        LiveLog::of(self.model, task.map(|task| task.id.as_str())).add(&mut pane, self.model, for_log);
+        (page, pane)
+    }
+
+    fn pane_title(&self) -> Title {
+        let cursor = self.screen.cursor(self.seen);
+        let step = self.screen.plans(self.seen).get(cursor.plan).and_then(|plan| plan.steps.get(cursor.step));
+        let name = step.map_or_else(|| clean(&self.screen.group.name), |step| clean(step.title()));
+        let by = &self.seen.progress.by;
+        let by = if by.is_empty() { String::new() } else { format!("by {}", clean(by)) };
+        Title::new(name).with_note(styled(StyleRole::Dim, by))
     }
 
     fn pen(&self) -> LineBuilder<'a> {
@@ -111,10 +143,6 @@ impl<'a> ChangeView<'a> {
                     self.say(StyleRole::Hint, &hint::text(&hint.into(), self.model, KeyContext::Change), &mut lines);
                 }
             }
-            Some(ChangeStage::Claiming) => {
-                let text = "Starting …";
-                self.say(StyleRole::Updating, &format!("{text}{}", self.waited()), &mut lines);
-            }
             Some(ChangeStage::TakingOver { .. }) => {
                 let text = format!("{} …{}", changes::takeover(self.seen.entry), self.waited());
                 self.say(StyleRole::Updating, &text, &mut lines);
@@ -131,8 +159,8 @@ impl<'a> ChangeView<'a> {
                 ),
                 &mut lines,
             );
-        } else if let Some((state, summary)) = &progress.ended {
-            self.ended(*state, summary, &mut lines);
+        } else if let Some((state, _)) = &progress.ended {
+            self.ended(*state, &mut lines);
         } else if self.seen.is_left_open() {
             self.left_open(&mut lines);
         }
@@ -273,10 +301,5 @@ impl<'a> ChangeView<'a> {
 
     fn say(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
         lines.extend(wrapped_lines(self.model.theme(), self.room, 0, role, text));
-    }
-
-    /// Returns the index of the step whose tasks are listed.
-    pub(crate) fn focus(&self) -> Option<usize> {
-        self.screen.unit.or(self.seen.focus())
     }
 }

@@ -83,14 +83,19 @@ impl Choices {
 
         let mut revisions = Vec::new();
         match &request.purpose {
-            ImagePurpose::Update { others } => choices.keep_tags_of_all(model, cluster, others),
+            // A typed text names an image, and never a whole revision.
+            ImagePurpose::Update { service: Some(service), .. } if typed.is_empty() => {
+                revisions = choices.revisions(model, cluster, service);
+                choices.keep_revisions_without_tag(&mut revisions, &cluster.facts);
+            }
+            ImagePurpose::Update { others, .. } => choices.keep_tags_of_all(model, cluster, others),
             ImagePurpose::Rollback { service, .. } => {
                 revisions = choices.revisions(model, cluster, service);
                 choices.tags.keyword = None;
             }
             ImagePurpose::Pin { .. } => {}
         }
-        choices.rows = choices.listed(&revisions, filter);
+        choices.rows = choices.listed(&revisions, filter, matches!(request.purpose, ImagePurpose::Update { .. }));
         choices.start = if typed.is_empty() {
             let is_repair = matches!(request.purpose, ImagePurpose::Rollback { .. })
                 || covered.services.iter().any(|service| cluster.world.state(&service.id).is_trouble());
@@ -122,8 +127,22 @@ impl Choices {
         all
     }
 
+    /// Keeps the revisions that a pin cannot bring back, because they have other settings or the registry has no tag for them.
+    fn keep_revisions_without_tag(&self, revisions: &mut Vec<RollbackCandidate>, facts: &Facts) {
+        let has_answer = self.tags.repository.as_ref().is_some_and(|repository| facts.tags(repository).answered());
+        let is_listed =
+            |image: &str| ImageRef::parse(image).is_ok_and(|image| self.tags.all.iter().any(|tag| tag.is(&image)));
+        let is_needed = |revision: &RollbackCandidate| {
+            other_revision(revision).is_some() || (has_answer && !is_listed(&revision.editable_fields.image))
+        };
+        let needed = revisions.iter().filter(|revision| !revision.is_now && is_needed(revision));
+        let images: BTreeSet<String> = needed.map(|revision| revision.editable_fields.image.clone()).collect();
+        // A revision hides the tag of its image, so the other revisions of that image stay too.
+        revisions.retain(|revision| images.contains(&revision.editable_fields.image));
+    }
+
     /// Lists the revisions and the other tags that match a text.
-    fn listed(&self, revisions: &[RollbackCandidate], filter: &str) -> Vec<Choice> {
+    fn listed(&self, revisions: &[RollbackCandidate], filter: &str, is_update: bool) -> Vec<Choice> {
         let matches = |revision: &&RollbackCandidate| {
             let id = revision.copy.revision().map_or("", |revision| &revision.id);
             without_digest(&revision.editable_fields.image).rsplit(':').next().is_some_and(|tag| tag.contains(filter))
@@ -142,9 +161,12 @@ impl Choices {
             let meant = similar_tag(filter, self.tags.all.iter().map(|image| image.tag.as_str()));
             found.extend(self.tags.all.iter().position(|image| Some(image.tag.as_str()) == meant));
         }
-        for at in found.into_iter().filter(|at| !had.iter().any(|image| self.tags.all[*at].is(image))) {
-            rows.push(Choice { image: self.tags.all[at].text.clone(), source: Source::Tag(at) });
-        }
+        // For an update, the revisions take the place of their newest tag, so that newer tags stay at the top.
+        let was_had = |at: &usize| had.iter().any(|image| self.tags.all[*at].is(image));
+        let of_tag = |at: &usize| Choice { image: self.tags.all[*at].text.clone(), source: Source::Tag(*at) };
+        let (newer, older) = found.split_at(found.iter().position(was_had).filter(|_| is_update).unwrap_or(0));
+        rows.splice(..0, newer.iter().map(of_tag));
+        rows.extend(older.iter().filter(|at| !was_had(at)).map(of_tag));
 
         // The word stands behind the image that it means now.
         if let Some(proposed) = self.tags.keyword.as_ref().filter(|_| MANIFEST.starts_with(filter)) {
@@ -175,9 +197,13 @@ impl Choices {
         }
     }
 
-    /// Without a target, a rollback starts on the last revision that worked. Nothing starts on a build that failed.
+    /// Without a target, a rollback starts on the last revision that worked, and an update on the newest tag. Neither starts on a
+    /// build that failed.
     fn first_choice(&self, purpose: &ImagePurpose) -> Option<usize> {
-        self.rows.iter().position(|row| match &row.source {
+        let runs_well =
+            |row: &Choice| matches!(&row.source, Source::Revision(it) if it.is_now && !it.fared.has_failed());
+        let first = self.rows.iter().position(|row| match &row.source {
+            Source::Revision(_) if !matches!(purpose, ImagePurpose::Rollback { .. }) => runs_well(row),
             Source::Revision(revision) => {
                 let has_worked = revision.fared.is_good() && !revision.is_rolled_back;
                 !revision.is_now && has_worked && !matches!(revision.copy, EngineCopy::Lost(_))
@@ -189,7 +215,8 @@ impl Choices {
                     && !self.tags.failed_elsewhere.contains_key(at)
             }
             Source::Keyword | Source::Typed => false,
-        })
+        });
+        first.or_else(|| self.rows.iter().position(runs_well))
     }
 
     /// Returns the row that the typed text stands for, and adds one if none does. A row that merely resembles the text is never taken

@@ -235,11 +235,12 @@ impl ChooserState {
             }
             _ => {}
         }
-        let PinTarget { cluster, group, .. } = &self.request.target;
         match &self.request.purpose {
             ImagePurpose::Pin { .. } => Ok(Intent::SetPin(self.request.target.clone(), choice.image.clone())),
-            ImagePurpose::Update { others } => Ok(Intent::Plan(self.updates(model, others, &choice.image))),
-            ImagePurpose::Rollback { name, .. } => {
+            ImagePurpose::Update { others, .. } if !self.rolls_back_to(choice) => {
+                Ok(Intent::Plan(self.updates(model, others, &choice.image)))
+            }
+            _ => {
                 let to = match &choice.source {
                     Source::Revision(revision) if revision.is_now => return Err(Unavailable::RunsIt),
                     Source::Revision(revision) if let Some(id) = other_revision(revision) => {
@@ -247,12 +248,17 @@ impl ChooserState {
                     }
                     _ => RollbackChoice::Image(choice.image.clone()),
                 };
-                Ok(Intent::plan(
-                    *cluster,
-                    Goal::Back { group: group.clone(), scope: Scope::Service(name.clone()), to: Some(to) },
-                ))
+                let PinTarget { cluster, group, .. } = &self.request.target;
+                let scope = Scope::Service(self.request.name.clone());
+                Ok(Intent::plan(*cluster, Goal::Back { group: group.clone(), scope, to: Some(to) }))
             }
         }
+    }
+
+    /// True if choosing a row plans a rollback rather than an update.
+    fn rolls_back_to(&self, choice: &Choice) -> bool {
+        matches!(self.request.purpose, ImagePurpose::Rollback { .. })
+            || matches!(&choice.source, Source::Revision(revision) if !revision.is_now)
     }
 
     /// Returns the goals that pin an image. A service that runs from another repository gets the same tag of its own.
@@ -305,7 +311,7 @@ impl Screen for ChooserState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
             // The goals of many marked services are made only when the key is pressed.
-            Action::Open if matches!(&self.request.purpose, ImagePurpose::Update { others } if !others.is_empty()) => {
+            Action::Open if matches!(&self.request.purpose, ImagePurpose::Update { others, .. } if !others.is_empty()) => {
                 Ok(Intent::Local(action))
             }
             Action::Open if self.is_waiting() => Ok(Intent::Local(action)),
@@ -370,6 +376,12 @@ impl Screen for ChooserState {
         let login = self.cluster(model).facts.refused().next().map(|_| Action::Login);
         let others = [Action::Complete, Action::Filter, Action::Inspect, Action::Details];
         [Action::Open].into_iter().chain(login).chain(others).collect()
+    }
+
+    fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        let is_planned = action == Action::Open && !matches!(self.request.purpose, ImagePurpose::Pin { .. });
+        let choice = self.chosen().filter(|_| is_planned)?;
+        Some(if self.rolls_back_to(choice) { "(rollback)" } else { "(update)" }.to_owned())
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {

@@ -3,7 +3,7 @@
 //! ```text
 //! ╭ Image of shop_api ───────────── registry.example/shop/api · 3 tags ╮
 //! │ > tag, commit, digest or whole image                               │
-//! │ TAG    BUILT  HERE                   CHECK                         │
+//! │ TAG    BUILT  STATUS                 CHECK                         │
 //! │ 2.8.1     3d  ✖ runs now, failing                                  │
 //! │▌2.8.0    20d  ● worked               ✓ fits all 4 nodes            │
 //! ```
@@ -36,31 +36,33 @@ use crate::model::{Model, ago_in_words};
 use crate::prompts::{ImagePurpose, TextDialog};
 use crate::screens::Screen as _;
 use crate::widgets::frame;
-use crate::widgets::image_checks::{CHECK, Check, FAILED_HERE};
-use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::image_checks::{CHECK, Check, CheckTopic};
+use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::line_input::put_typed;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 
-const HERE: usize = "* likely ran, rollback target".len();
+const STATUS: usize = "* likely ran, rollback target".len();
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
     let (input, panes) = ChooserState::layout(model);
     let rows = &screen.choices.rows;
-    let last = if matches!(screen.request.purpose, ImagePurpose::Rollback { .. }) { "NOTES" } else { "CHECK" };
     // Builds and the past arrive after the tags, so their columns have their room from the start.
     let columns = [
         Column::new("TAG", Fit::Name),
         Column::new("BUILT", Fit::Whole).right().at_least(1),
         Column::new("COMMIT", Fit::Optional).at_least(if screen.choices.tags.are_commits { 0 } else { DIGITS }),
-        Column::new("HERE", Fit::Text).sized(HERE),
-        Column::new(last, Fit::Rest).at_least(CHECK),
+        Column::new("STATUS", Fit::Text).sized(STATUS),
+        Column::new("CHECK", Fit::Rest).at_least(CHECK),
     ];
     let mut table = Table::paged(columns, &panes, screen.scroll(), rows.len(), |at| row(model, screen, &rows[at]));
     table.selected = table.selected.filter(|_| screen.at().is_some());
     frame::view(frame, model, &panes, &title(model, screen), &table, &pane(model, screen));
     draw(frame, input.inner(Margin::new(1, 0)), 0, &input_line(model, screen, panes.room()));
+    if table.selected.is_none() {
+        select(frame, input, 0, model, true);
+    }
 }
 
 fn input_line(model: &Model, screen: &ChooserState, room: usize) -> Line<'static> {
@@ -76,8 +78,7 @@ fn input_line(model: &Model, screen: &ChooserState, room: usize) -> Line<'static
 
 fn title(model: &Model, screen: &ChooserState) -> Title {
     let what = match screen.request.purpose {
-        ImagePurpose::Update { .. } => "Image",
-        ImagePurpose::Rollback { .. } => "Revisions",
+        ImagePurpose::Update { .. } | ImagePurpose::Rollback { .. } => "Image",
         ImagePurpose::Pin { .. } => "Pin",
     };
     let (tags, others) = (&screen.choices.tags, screen.choices.other_repositories.len());
@@ -115,13 +116,18 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
     // The column before says whether it failed here, or was rolled back.
     let check = checks(screen, choice)
         .into_iter()
-        .find(|check| check.brief != FAILED_HERE)
+        .find(|check| check.topic != CheckTopic::FailedHere)
         .filter(|check| is_chosen || check.role != StyleRole::Dim);
     let mut notes = vec![(StyleRole::Text, difference(choice).to_owned())];
     if let Some(check) = check {
         // What stops a plan has to be seen first.
         let at = usize::from(check.role != StyleRole::Error);
-        notes.insert(at, (check.role, format!("{} {}", check.sign, check.brief)));
+        // Half of every list is older than what runs. That needs a decision only once such a row is chosen.
+        let text = match check.topic {
+            CheckTopic::Older => (StyleRole::Dim, check.brief),
+            _ => (check.role, format!("{} {}", check.sign, check.brief)),
+        };
+        notes.insert(at, text);
     }
     Row::new([
         styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
@@ -185,7 +191,7 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                 Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
                 Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
                 None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
-                None if target.is_some() => said(StyleRole::Text, "? previous, rollback target"),
+                None if target.is_some() => said(StyleRole::Text, "? not known, rollback target"),
                 Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
                 None => said(StyleRole::Dim, ""),
             };
@@ -234,7 +240,7 @@ fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
         let text = match (screen.choices.rows.is_empty(), &screen.choices.tags.repository) {
             (true, None) => "These services run different repositories. Type a whole image.",
             (true, Some(_)) => "No tag is listed. You can type one, or a whole image.",
-            (false, _) => "No row is known to work here. Move to one, or type an image.",
+            (false, _) => "No listed image is known to work in this service. Move to one, or type an image.",
         };
         pane.paragraph(StyleRole::Dim, text);
         return pane;

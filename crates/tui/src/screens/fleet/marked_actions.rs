@@ -140,7 +140,7 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
         };
         let hint = format!(
             "clear the marks, and press {} on a service to choose an image",
-            model.key(KeyContext::Fleet, Action::Candidates)
+            model.key(KeyContext::Fleet, Action::PickImage)
         );
         model.say(Severity::Warning, format!("{outcome}: {}", reasons.join("; ")), hint);
     }

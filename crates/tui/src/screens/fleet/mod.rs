@@ -279,7 +279,7 @@ impl Screen for FleetState {
                 Ok(change.unwrap_or_else(|| Intent::Open(history_at(selection))))
             }
             // In the pane of the clusters, the chosen one may be another than that of the list.
-            Action::Timeline => Ok(Intent::history(selection.cluster, HistoryScope::Everything)),
+            Action::Timeline => Ok(Intent::history(selection.cluster, HistoryScope::All)),
             Action::NodeActions if self.pane == FocusedPane::Nodes && !self.list.marks.nodes.is_empty() => {
                 let ids: Vec<_> = self.marked_nodes(model).into_iter().map(|node| node.id.clone()).collect();
                 if ids.is_empty() { Err(Unavailable::MarksGone) } else { Ok(Intent::PickNodeAction(ids)) }
@@ -368,7 +368,7 @@ impl Screen for FleetState {
         use Action as A;
         let is_narrowed = !self.filter.is_empty() || marks::any(model, self);
         let (mut keys, others): (Vec<Action>, &[Action]) = match (self.pane, self.row()) {
-            (FocusedPane::Clusters, _) => (vec![A::Open, A::AllClusters, A::FlatList, A::Timeline], &[A::NextPane]),
+            (FocusedPane::Clusters, _) => (vec![A::Open, A::AllClusters, A::FlatList, A::History], &[A::NextPane]),
             (FocusedPane::Nodes, _) => {
                 let open_change = open_in(model.cluster(), &GroupKey::nodes()).map(|_| A::History);
                 (

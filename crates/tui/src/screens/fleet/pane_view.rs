@@ -83,7 +83,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
         let chart = Chart::of(world, group, model.now);
         pane.title.note = chart::headline(model, &chart);
         let left = lines.saturating_sub(pane.lines.len());
-        chart::add_brief(&mut pane, model, &chart, left);
+        chart::add_brief(&mut pane, model, &chart, left, 0);
         // The events have the recent changes already.
         if !chart.events.is_empty() || pane.lines.len() >= lines {
             return pane;

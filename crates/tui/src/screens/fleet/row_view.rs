@@ -151,7 +151,10 @@ impl RowView<'_> {
     fn left_out(&self, services: usize, place: &str) -> Row {
         let state = if self.world.is_checking {
             "still checking"
-        } else if self.world.count(HealthState::Stopped) > 0 {
+        } else if [HealthState::Stopped, HealthState::Updating, HealthState::Starting]
+            .iter()
+            .any(|state| self.world.count(*state) > 0)
+        {
             "none failing"
         } else if self.has_unchecked {
             "all up"
@@ -213,8 +216,8 @@ impl RowView<'_> {
         let Summary { status, running, desired, .. } = row.summary;
         let shown = ShownStatus::of(self.world, status);
         let role = if status.condition > Condition::Ok { StyleRole::Dim } else { StyleRole::Text };
-        // A dot marks a service outside of any stack.
-        let mut name = styled(StyleRole::Dim, if row.nested || row.cluster.is_some() { "  " } else { "· " });
+        // A service outside of any stack begins where the headings of the stacks do.
+        let mut name = styled(StyleRole::Dim, if row.nested || row.cluster.is_some() { "  " } else { "" });
         name.extend(shown.before(role, &row.label));
         name.extend(row.host.as_ref().map(|host| (StyleRole::Dim, format!(" {}", self.widest.node_label(host)))));
         let is_short = running < desired && row.state.is_trouble();
@@ -232,12 +235,20 @@ impl RowView<'_> {
             cpu,
             memory,
             minor_badges: styled(StyleRole::Dim, minor.map_or("", |badge| badge.label())),
-            last_change: self.last_change(&row.last_change),
+            last_change: self.progress(row).unwrap_or_else(|| self.last_change(&row.last_change)),
         });
         if row.has_line_below() {
             line.below.push([styled(StyleRole::Text, " ".repeat(BELOW)), self.line_below(row)].concat());
         }
         line
+    }
+
+    /// Describes an update that goes well, unless the line below the row does.
+    fn progress(&self, row: &ServiceRow) -> Option<StyledText> {
+        match &row.note {
+            Some(RowNote::Running(text)) => Some(styled(StyleRole::Text, text)),
+            _ => (row.is_explained() && !row.has_line_below()).then(|| self.explanation(row, self.room)),
+        }
     }
 
     /// Explains the state of a row, after its news.
@@ -283,8 +294,8 @@ impl RowView<'_> {
             Some(RowNote::Gone(summary)) => {
                 return dotted([(StyleRole::Failing, GONE.to_owned()), (StyleRole::Dim, summary.clone())]);
             }
-            Some(RowNote::Role(member)) => return service_pane::membership(member, self.model),
-            None => {}
+            Some(RowNote::Role(member)) if !row.is_explained() => return service_pane::membership(member, self.model),
+            Some(RowNote::Role(_) | RowNote::Running(_)) | None => {}
         }
 
         let role = match row.summary.status.condition {

@@ -249,25 +249,36 @@ pub struct ServiceRow {
 impl ServiceRow {
     /// Returns whether it needs an operator whatever its state: others fail for it, its change is unfinished, or it has what was rolled back.
     fn waits_for_operator(&self) -> bool {
-        self.is_root || matches!(self.note, Some(RowNote::Unfinished(_) | RowNote::Returned(_)))
+        self.is_root || matches!(self.note, Some(RowNote::Running(_) | RowNote::Unfinished(_) | RowNote::Returned(_)))
     }
 
-    pub(super) fn has_line_below(&self) -> bool {
-        let is_explained = self.summary.old_version.is_some() || self.summary.explanation.is_some();
-        is_explained || self.note.is_some() || self.news.is_some()
+    pub(super) fn is_explained(&self) -> bool {
+        self.summary.old_version.is_some() || self.summary.explanation.is_some()
     }
+
+    /// An update that goes well adds no line, because that would move all rows below. Its progress stands in the last column.
+    pub(super) fn has_line_below(&self) -> bool {
+        let has_note = self.note.as_ref().is_some_and(|note| !matches!(note, RowNote::Running(_)));
+        (self.is_explained() && !is_updating(self.state)) || has_note || self.news.is_some()
+    }
+}
+
+pub(super) fn is_updating(state: HealthState) -> bool {
+    matches!(state, HealthState::Updating | HealthState::Starting)
 }
 
 /// What the line below a service says in place of its summary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RowNote {
-    /// An unfinished change of a service without a group; a group shows it in its heading.
+    /// A change of a service without a group that needs no operator; a group shows it in its heading.
+    Running(String),
+    /// Such a change that has halted.
     Unfinished(String),
     /// A deploy of what was rolled back.
     Returned(Box<Returned>),
     /// The service was removed after the change with this summary.
     Gone(String),
-    /// Its role in a database, while there is nothing to explain.
+    /// Its role in a database, which is shown while there is nothing to explain.
     Role(Box<Membership>),
 }
 
@@ -320,8 +331,8 @@ impl FleetRowsInput<'_> {
     }
 }
 
-/// Builds the rows: groups in trouble first, the worst before the others, then those with an unfinished change, then those
-/// that are updating, then the others; each by name.
+/// Builds the rows: groups in trouble first, the worst before the others, then those with a change that has halted, then those
+/// in doubt, then the others; each by name.
 pub fn build(view: &FleetRowsInput<'_>) -> Vec<FleetRow> {
     rows_of(view, gather(view))
 }

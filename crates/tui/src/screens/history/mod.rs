@@ -4,7 +4,7 @@ mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::{Episode, HistoryEntry, episodes};
+use pinnace_core::history::{Episode, HistoryEntry, episodes, history_entries};
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnwatchedTime};
 use pinnace_core::plan::{Plan, Scope, Step, StepState, Values};
@@ -18,7 +18,7 @@ use ratatui::Frame;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::{copy, copy_named};
 use crate::filter::TextFilter;
-use crate::layout::{self, Area as _, at_line};
+use crate::layout::{self, Area as _, Panes, at_line};
 use crate::model::Model;
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::{ClusterId, ClusterState};
@@ -175,14 +175,18 @@ impl HistoryState {
         Selection { image: Some(image), ..selection }
     }
 
-    /// Makes the screen with the filter that it had last. The cursor is on the newest entry of a group, or else of all.
+    /// Makes the screen with the filter that it had last. The cursor is on the newest change or deploy of a group, or else of all.
     pub fn new(model: &Model, cluster: ClusterId, span: HistoryScope, newest_of: Option<GroupKey>) -> Self {
         let kept = filter_name(&span).and_then(|name| model.filters.get(&(cluster, name)));
         let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
-        let chosen = newest_of.and_then(|group| {
-            let entries = entries(&model.clusters[cluster].world, &HistoryScope::Group(group));
+        let world = &model.clusters[cluster].world;
+        let newest = |entries: Vec<HistoryEntry<'_>>| {
             episodes(&entries).first().map(|episode| HistoryRow::plain(episode.entry).id())
-        });
+        };
+        let mut chosen = newest_of.and_then(|group| newest(history_entries(world, Some((&group, &Scope::Group)))));
+        if chosen.is_none() && span == HistoryScope::All && filter.is_empty() {
+            chosen = newest(history_entries(world, None));
+        }
         Self { cluster, span, filter, open: Vec::new(), chosen, top: 0 }
     }
 
@@ -240,7 +244,6 @@ pub(crate) const ACTIONS: &[Action] =
 fn filter_name(span: &HistoryScope) -> Option<&'static str> {
     match span {
         HistoryScope::All => Some("changes"),
-        HistoryScope::Everything => Some("timeline"),
         HistoryScope::Group(_) | HistoryScope::Service(..) => None,
     }
 }
@@ -308,15 +311,14 @@ impl Screen for HistoryState {
     }
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
-        let page = model.halves(usize::MAX).page();
+        let page = panes(model).page();
         let list = items(model, self);
         let here = self.at(&list);
         let unfolds =
             list.get(here).filter(|item| item.entry.change().is_some() || !item.summary.is_empty()).map(HistoryRow::id);
         let moved = motion::moved(action, here, list.len(), page).map(|at| list.get(at).map(HistoryRow::id));
         match action {
-            Action::Timeline => self.span = HistoryScope::Everything,
-            Action::History => self.span = HistoryScope::All,
+            Action::Timeline | Action::History => self.span = HistoryScope::All,
             Action::Copy => copy_record(model, self, effects),
             Action::Filter => return ActionOutcome::prompt(FooterInputPurpose::Filter),
             Action::Details => return ActionOutcome::show(details(model, self)),
@@ -341,13 +343,15 @@ impl Screen for HistoryState {
     }
 
     fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
-        let other = if self.span == HistoryScope::Everything { Action::History } else { Action::Timeline };
-        vec![Action::Open, Action::Rollback, other, Action::Filter, Action::Details, Action::Copy]
+        let whole_cluster = (self.span != HistoryScope::All).then_some(Action::History);
+        let keys = [Action::Open, Action::Rollback].into_iter().chain(whole_cluster);
+        keys.chain([Action::Filter, Action::Details, Action::Copy]).collect()
     }
 
     fn object(&self, _: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         match action {
             Action::Rollback => selection.change.as_ref().map(|_| "this change".to_owned()),
+            Action::History => Some("of the cluster".to_owned()),
             Action::Copy => selection.change.as_ref().map(|_| "JSON".to_owned()),
             _ => None,
         }
@@ -359,7 +363,7 @@ impl Screen for HistoryState {
         }
         // The cursor stays on its entry, whatever arrives above it, and the entry in view.
         let list = items(model, self);
-        let ListState { at, top } = self.scroll(&list, model.halves(usize::MAX).page());
+        let ListState { at, top } = self.scroll(&list, panes(model).page());
         if let Some(chosen) = list.get(at).map(HistoryRow::id) {
             (self.chosen, self.top) = (Some(chosen), top);
         }
@@ -388,7 +392,7 @@ impl Screen for HistoryState {
     }
 
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
-        let line = self.top + model.halves(usize::MAX).rows().line_at(column, row)?;
+        let line = self.top + panes(model).rows().line_at(column, row)?;
         let all = items(model, self);
         Some(Click::Item { selected: self.at(&all), clicked: at_line(all.iter().map(HistoryRow::lines), line)? })
     }
@@ -399,6 +403,12 @@ impl Screen for HistoryState {
         }
         Closed::ForNow
     }
+}
+
+/// The pane has a description, a reason and a cause. The list gets all other lines.
+fn panes(model: &Model) -> Panes {
+    const PANE_LINES: u16 = 4;
+    Panes::with_pane_of(model.body(), PANE_LINES)
 }
 
 /// Sets the filter to the text typed so far.

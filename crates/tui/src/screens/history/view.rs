@@ -11,7 +11,7 @@ use ratatui::Frame;
 use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;
 use crate::model::{Model, ago_in_words};
-use crate::screens::history::{HistoryRow, HistoryState, items};
+use crate::screens::history::{HistoryRow, HistoryState, items, panes};
 use crate::widgets::pane::{Pane, Title, labelled};
 use crate::widgets::styled_text::{StyledText, dotted, styled};
 use crate::widgets::table::{Row, Table};
@@ -24,8 +24,8 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
     let of = |count: usize, noun: &str| format!("{count} {}", plural(count, noun));
     match (changes, list.len() - gaps - changes) {
         (changes, 0) => of(changes, "change"),
-        (0, events) if *span == HistoryScope::Everything => of(events, "event"),
-        (changes, events) if *span == HistoryScope::Everything => {
+        (0, events) if *span == HistoryScope::All => of(events, "event"),
+        (changes, events) if *span == HistoryScope::All => {
             format!("{} and {}", of(changes, "change"), of(events, "event"))
         }
         (changes, events) => format!("{} by pinnace, {}", of(changes, "change"), of(events, "other event")),
@@ -35,7 +35,7 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) {
     let list = items(model, screen);
     let total = list.iter().map(HistoryRow::lines).sum();
-    let panes = model.halves(usize::MAX);
+    let panes = panes(model);
     let scroll = screen.scroll(&list, panes.page());
     let widest = &model.clusters[screen.cluster].widest;
     let columns = timeline_table::columns(model, list.last().map(|item| &item.entry), widest.group).to_vec();
@@ -59,13 +59,18 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) 
         table = Table::empty(StyleRole::Dim, "nothing matches the filter");
     }
     let pane = list.get(scroll.at).map_or_else(|| Pane::new(model, Title::default()), |item| pane(model, &item.entry));
-    frame::view(frame, model, &panes, &title(screen, &list), &table, &pane);
+    let mut title = title(screen, &list);
+    // The events of this machine are listed even while the changes are not known.
+    if !list.is_empty() && !world.knows_journal() {
+        let (role, why) = timeline_table::why_empty(world, &screen.span);
+        title.note = styled(role, why);
+    }
+    frame::view(frame, model, &panes, &title, &table, &pane);
 }
 
 fn title(screen: &HistoryState, list: &[HistoryRow<'_>]) -> Title {
     let mut title = Title::new(match &screen.span {
         HistoryScope::All => "History".to_owned(),
-        HistoryScope::Everything => "All events".to_owned(),
         HistoryScope::Group(group) => format!("History of {}", clean(&group.name)),
         HistoryScope::Service(_, name) => format!("History of {}", clean(name)),
     });

@@ -6,7 +6,7 @@ use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
-use pinnace_core::refresh::{self, Refresh};
+use pinnace_core::refresh::{self, Refresh, RemarkKind};
 use pinnace_core::report::updates::{self, Level};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres, member_of};
@@ -36,6 +36,16 @@ const HISTORIES: usize = 20;
 pub(crate) const ACTIONS: &[Action] =
     &[Action::Open, Action::Plan, Action::Edit, Action::Mark, Action::MarkAll, Action::Details];
 
+/// The rows that are marked without the operator. The marks follow the answers of the registries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum AutomaticMarks {
+    /// The updates that `pinnace refresh` would take.
+    Unattended,
+    /// Also the fixes and rebuilds that the command leaves out, because their plans have a warning for somebody to read.
+    All,
+    None,
+}
+
 #[derive(Clone, Debug)]
 pub struct OutdatedState {
     table: PinTable,
@@ -44,11 +54,10 @@ pub struct OutdatedState {
     wants: BTreeSet<FactQuery>,
     /// The queries for the dates of commits and moved tags.
     dates: BTreeSet<FactQuery>,
-    /// The images that `pinnace refresh` would take, and the queries whose answers may change that.
+    /// The images of the automatic marks, and the queries whose answers may change that.
     chosen: BTreeMap<ServiceId, String>,
     choice_queries: BTreeSet<FactQuery>,
-    /// Set while the marks are that choice, and follow it.
-    follows_choice: bool,
+    marks: AutomaticMarks,
     /// The services whose rows the operator has set meanwhile.
     own_marks: BTreeSet<ServiceId>,
     /// Set once the operator has moved the cursor. Until then it is on the first row, which changes while answers come in.
@@ -65,7 +74,7 @@ impl OutdatedState {
             dates: BTreeSet::new(),
             chosen: BTreeMap::new(),
             choice_queries: BTreeSet::new(),
-            follows_choice: true,
+            marks: AutomaticMarks::Unattended,
             own_marks: BTreeSet::new(),
             has_moved: false,
             is_outdated: true,
@@ -79,8 +88,9 @@ impl OutdatedState {
         self.wants.extend(world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)));
         let refresh =
             Refresh::choose(&services().collect::<Vec<_>>(), Level::Patch, &mut self.table.survey, world, facts);
-        let refresh = refresh.vetted(world, facts, model.now);
-        let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh;
+        let unvetted = (self.marks != AutomaticMarks::Unattended).then(|| refresh.chosen.clone());
+        let Refresh { rows: mut all, chosen, remarks, wants, base_queries } = refresh.vetted(world, facts, model.now);
+        let chosen = unvetted.unwrap_or(chosen);
         self.summary = updates::news(&all);
         self.dates = all.iter_mut().flat_map(|row| std::mem::take(&mut row.date_queries)).collect();
         self.dates.extend(wants.iter().chain(&base_queries).filter(|query| facts.is_free(query)).cloned());
@@ -108,7 +118,7 @@ impl OutdatedState {
                 _ => drop(self.table.drafts.insert(group.clone(), fresh())),
             }
         }
-        if self.follows_choice {
+        if self.marks != AutomaticMarks::None {
             self.mark_choice(model);
         }
     }
@@ -152,16 +162,21 @@ impl OutdatedState {
         }
     }
 
-    /// Marks the choice of a refresh, or removes all marks if that is marked already.
-    fn toggle_choice(&mut self, model: &Model) {
+    fn has_marked_all(&self) -> bool {
         let is_open =
             |row: &PinRow| !self.table.is_edited(row) && row.services.iter().any(|id| self.chosen.contains_key(id));
-        self.follows_choice = self.table.rows.iter().any(is_open);
-        if self.follows_choice {
-            self.own_marks = self.marked().flat_map(|row| row.services.clone()).collect();
-            self.mark_choice(model);
-        } else {
+        self.marks == AutomaticMarks::All && !self.table.rows.iter().any(is_open)
+    }
+
+    /// Marks all fixes and rebuilds. The second time, removes all marks.
+    fn toggle_choice(&mut self, model: &Model) {
+        if self.has_marked_all() {
+            self.marks = AutomaticMarks::None;
             self.marked().cloned().collect::<Vec<_>>().iter().for_each(|row| self.unmark(model, row));
+        } else {
+            self.marks = AutomaticMarks::All;
+            self.own_marks = self.marked().flat_map(|row| row.services.clone()).collect();
+            self.look(model);
         }
     }
 
@@ -220,7 +235,7 @@ impl Screen for OutdatedState {
             || row.is_some_and(|row| !self.table.drafts.contains_key(&row.group));
         match action {
             Action::Open | Action::Plan | Action::Mark | Action::MarkAll if is_reading => Err(Unavailable::Reading),
-            Action::Open | Action::Plan if self.follows_choice && !self.choice_queries.is_empty() => {
+            Action::Open | Action::Plan if self.marks != AutomaticMarks::None && !self.choice_queries.is_empty() => {
                 Err(Unavailable::Reading)
             }
             // `u enter a` must not take an update that the command would leave out.
@@ -231,7 +246,9 @@ impl Screen for OutdatedState {
             Action::Open | Action::Plan => local_if(has_marks || has_update, action, nothing("this row has no update")),
             Action::Mark => local_if(has_update, action, nothing("this row has no update")),
             Action::MarkAll => local_if(
-                has_marks || !self.chosen.is_empty(),
+                has_marks
+                    || !self.chosen.is_empty()
+                    || self.table.remarks.iter().any(|remark| remark.kind == RemarkKind::LeftOut),
                 action,
                 nothing("no service has a fix or a rebuild that a refresh would take"),
             ),
@@ -287,8 +304,7 @@ impl Screen for OutdatedState {
     fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         match (action, self.marked().count()) {
             (Action::Open, marked @ 1..) => Some(format!("({marked})")),
-            (Action::MarkAll, 0) => Some("fixes".to_owned()),
-            (Action::MarkAll, _) => Some("or none".to_owned()),
+            (Action::MarkAll, _) => Some(if self.has_marked_all() { "or none" } else { "fixes" }.to_owned()),
             _ => None,
         }
     }
@@ -316,7 +332,7 @@ impl Screen for OutdatedState {
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
         let facts = &model.clusters[self.table.cluster].facts;
         let mut wants: BTreeSet<FactQuery> = self.wants.iter().chain(&self.dates).cloned().collect();
-        wants.extend(self.choice_queries.iter().filter(|_| self.follows_choice).cloned());
+        wants.extend(self.choice_queries.iter().filter(|_| self.marks != AutomaticMarks::None).cloned());
         let selected = self.table.row().filter(|_| self.has_moved || self.wants.is_empty());
         if let Some((row, outdated)) = selected.and_then(|row| Some((row, self.table.outdated(row)?))) {
             wants.extend(outdated.version_queries.iter().cloned());

@@ -7,10 +7,11 @@ use pinnace_core::admission::Freshness;
 use pinnace_core::plan::Plan;
 
 use crate::action::Action;
+use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::motion;
-use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
+use crate::screens::plan::{PlanState, view};
 use crate::widgets::step_table::StepPlace;
 
 /// The plans of the other groups: those before the one under the cursor, and those after it.
@@ -83,51 +84,36 @@ impl PlanState {
         true
     }
 
-    /// Moves the cursor over the steps, parts and findings of all groups; returns whether the action was a motion.
-    pub(crate) fn scroll(&mut self, action: Action, page: usize) -> bool {
-        let Some(row) = motion::moved(action, self.row(), self.rows(), page) else { return false };
-        let is_stuck = row == self.row();
-        self.go_to(row);
-        match action {
-            Action::Top => {
-                while self.turn(false) {}
-                self.go_to(0);
-            }
-            Action::Bottom => {
-                while self.turn(true) {}
-                self.go_to(self.last());
-            }
-            Action::Down | Action::PageDown if is_stuck && self.turn(true) => self.go_to(0),
-            Action::Up | Action::PageUp if is_stuck && self.turn(false) => self.go_to(self.last()),
-            _ => {}
+    pub(super) fn cursor(&self) -> StepPlace {
+        StepPlace { plan: self.others.before.len(), step: self.at, part: self.chosen_part().and(self.part) }
+    }
+
+    /// Moves the cursor over the rows of all groups; returns whether the action was a motion.
+    pub(crate) fn scroll(&mut self, model: &Model, action: Action) -> bool {
+        let places = view::cursor_places(model, self);
+        let here = places.iter().position(|place| *place == self.cursor()).unwrap_or(0);
+        let Some(row) = motion::moved(action, here, places.len(), model.page()) else { return false };
+        if let Some(place) = places.get(row) {
+            self.go_to_place(*place);
         }
         true
     }
 
-    fn last(&self) -> usize {
-        self.rows().saturating_sub(1)
+    /// Moves to the next or the previous finding; after the last one to the first.
+    pub(crate) fn next_finding(&mut self, model: &Model, forward: bool) {
+        let mut places = view::finding_places(model, self);
+        if !forward {
+            places.reverse();
+        }
+        let next = places.iter().skip_while(|place| **place != self.cursor()).nth(1);
+        if let Some(place) = next.or(places.first()) {
+            self.go_to_place(*place);
+        }
     }
 
-    /// Moves to the next or the previous finding; after the last one to the first.
-    pub(crate) fn next_finding(&mut self, forward: bool) {
-        let findings = |plan: &Self| plan.shown.plan.steps.len()..plan.len();
-        let here = findings(self);
-        let next = if forward { (self.at + 1).max(here.start) } else { self.at.wrapping_sub(1) };
-        if here.contains(&next) {
-            self.go_to(self.row_of(next));
-            return;
-        }
-        // The findings of the other groups follow, then those of this one.
-        for _ in 0..self.each().count() {
-            if !self.turn(forward) {
-                while self.turn(!forward) {}
-            }
-            let there = findings(self);
-            if !there.is_empty() {
-                self.go_to(self.row_of(if forward { there.start } else { there.end - 1 }));
-                return;
-            }
-        }
+    /// True if any of the plans changes a service or a node.
+    pub(super) fn has_work(&self) -> bool {
+        self.each().any(|plan| plan.shown.plan.active().next().is_some())
     }
 
     /// Returns the plan that delays the others most; of plans that match their swarms, one whose cluster does not answer.

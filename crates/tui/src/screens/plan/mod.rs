@@ -8,6 +8,7 @@ mod parts;
 mod pin_changes;
 pub(crate) mod readiness;
 mod status;
+mod summary;
 mod title;
 mod view;
 mod waiting;
@@ -23,8 +24,8 @@ use pinnace_core::plan::{
 };
 use pinnace_core::planner::{PlanDraft, check, plan};
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::GroupKind;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
@@ -45,6 +46,7 @@ use crate::motion;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, resolve_common};
+use crate::widgets::change_page::charted_group;
 use crate::widgets::hint;
 use crate::widgets::step_table::effects;
 
@@ -248,6 +250,10 @@ impl PlanState {
         self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
     }
 
+    fn has_findings(&self, model: &Model) -> bool {
+        !view::finding_places(model, self).is_empty()
+    }
+
     fn chosen_finding(&self) -> Option<&Finding> {
         self.shown.plan.decisive_findings().nth(self.at.checked_sub(self.shown.plan.steps.len())?)
     }
@@ -373,6 +379,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::MarkAll,
     Action::NextTrouble,
     Action::PreviousTrouble,
+    Action::PickImage,
 ];
 
 impl Screen for PlanState {
@@ -498,8 +505,8 @@ impl Screen for PlanState {
                     self.unfolded.insert(self.at);
                 }
             }
-            Action::NextTrouble | Action::PreviousTrouble => self.next_finding(action == Action::NextTrouble),
-            _ => return ActionOutcome::handled(self.scroll(action, model.page())),
+            Action::NextTrouble | Action::PreviousTrouble => self.next_finding(model, action == Action::NextTrouble),
+            _ => return ActionOutcome::handled(self.scroll(model, action)),
         }
         ActionOutcome::Handled
     }
@@ -533,7 +540,7 @@ impl Screen for PlanState {
             (Action::ScaleUp, is_scale),
             (Action::ScaleDown, is_scale),
             (Action::Rollback, needs_other_image && !self.shown.plan.is_rollback()),
-            (Action::Candidates, needs_other_image),
+            (Action::PickImage, needs_other_image),
             (Action::History, self.shown.plan.waits_for_change()),
             (Action::LeaveOut, true),
             (Action::Options, true),
@@ -580,6 +587,13 @@ impl Screen for PlanState {
 
     fn wanted_facts(&self, _: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
         self.each().filter(|plan| plan.cluster == cluster).flat_map(Self::queries).cloned().collect()
+    }
+
+    fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
+        // The chart must not hold up the answers that the plan waits for.
+        let is_wanted = model.is_in_use() && self.fresh != Freshness::Incomplete;
+        let group = is_wanted.then(|| charted_group(&model.clusters[self.cluster].world, &self.shown.plan))??;
+        Some((self.cluster, group))
     }
 
     fn images(&self) -> Vec<String> {

@@ -7,7 +7,7 @@ use pinnace_core::history::describe;
 use pinnace_core::plan::{Detail, ImageStep, Impact, Plan, Rank, Step};
 use pinnace_core::reference::{ImageRef, without_digest};
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::Naming;
+use pinnace_core::swarm::{GroupKind, Naming};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{first_names, plural};
 use pinnace_core::text::sanitize::clean;
@@ -28,6 +28,8 @@ pub(super) struct PlanPane<'a> {
     pub pane: Pane<'a>,
     /// The lines of the finding or the option under the cursor.
     pub chosen: Option<Range<usize>>,
+    /// The place of each finding, from top to bottom.
+    pub findings: Vec<StepPlace>,
     /// The place and the lines of each warning.
     pub warnings: Vec<(StepPlace, Range<usize>)>,
     /// The number of lines that have to be read before the plan is applied. Only these take room from the table.
@@ -40,12 +42,12 @@ impl<'a> PlanPane<'a> {
         if let Some(at) = screen.chosen_option {
             let pane = options::pane(model, screen);
             let chosen = (at < pane.lines.len()).then(|| at..at + 1);
-            return Self { urgent_lines: pane.lines.len(), pane, chosen, warnings: Vec::new() };
+            return Self { urgent_lines: pane.lines.len(), pane, chosen, findings: Vec::new(), warnings: Vec::new() };
         }
         let step = screen.chosen_step();
         let name = step.map_or_else(|| clean(&screen.goal.group().name), |step| clean(step.title()));
         let pane = Pane::new(model, Title::new(name).with_note(decisions(screen)));
-        let mut page = Self { pane, chosen: None, warnings: Vec::new(), urgent_lines: 0 };
+        let mut page = Self { pane, chosen: None, findings: Vec::new(), warnings: Vec::new(), urgent_lines: 0 };
         if let Some((role, text)) = status::describe(model, screen) {
             page.pane.paragraph(role, text);
         }
@@ -82,7 +84,10 @@ impl<'a> PlanPane<'a> {
             let plan = &state.shown.plan;
             for (at, finding) in plan.decisive_findings().enumerate().filter(|(_, finding)| is_wanted(finding)) {
                 let is_repeated = infos.contains(&(state.cluster, finding));
-                if is_repeated || (has_turn && finding.is(Code::ChangeUnfinished)) {
+                let is_for_others =
+                    screen.has_work() && finding.severity == Severity::Info && finding.is(Code::NothingToDo);
+                let is_for_later = is_reminder(plan, finding);
+                if is_repeated || is_for_others || is_for_later || (has_turn && finding.is(Code::ChangeUnfinished)) {
                     continue;
                 }
                 infos.extend((finding.severity == Severity::Info).then_some((state.cluster, finding)));
@@ -99,6 +104,7 @@ impl<'a> PlanPane<'a> {
                 finding::add(&mut self.pane, model, &shown, KeyContext::Plan);
                 let lines = start..self.pane.lines.len();
                 let place = StepPlace { plan: nth, step: plan.steps.len() + at, part: None };
+                self.findings.push(place);
                 if nth == screen.others.before.len() && place.step == screen.at {
                     self.chosen = Some(lines.clone());
                 }
@@ -108,6 +114,12 @@ impl<'a> PlanPane<'a> {
             }
         }
     }
+}
+
+/// True if a finding says what to do after the change, so that the result shows it. For a database, the finding helps to choose
+/// between a direct change and the control plane.
+fn is_reminder(plan: &Plan, finding: &Finding) -> bool {
+    finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info && plan.group.kind != GroupKind::Database
 }
 
 /// Says what the operator has to decide, or has decided.

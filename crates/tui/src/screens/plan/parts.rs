@@ -26,33 +26,6 @@ impl PlanState {
         Some((step, step.parts().get(self.part?)?))
     }
 
-    /// Returns the row of a step or a finding, counting the parts of the steps above it.
-    pub(super) fn row_of(&self, at: usize) -> usize {
-        at + self.shown.plan.steps.iter().take(at).map(|step| step.parts().len()).sum::<usize>()
-    }
-
-    /// Returns the number of rows that the cursor can stand on: steps, their parts, and findings.
-    pub(super) fn rows(&self) -> usize {
-        self.row_of(self.len())
-    }
-
-    /// Returns the row under the cursor.
-    pub(super) fn row(&self) -> usize {
-        self.row_of(self.at) + self.chosen_part().and(self.part).map_or(0, |part| part + 1)
-    }
-
-    /// Moves the cursor to a row.
-    pub(super) fn go_to(&mut self, mut row: usize) {
-        for (at, step) in self.shown.plan.steps.iter().enumerate() {
-            if row <= step.parts().len() {
-                (self.at, self.part) = (at, row.checked_sub(1));
-                return;
-            }
-            row -= step.parts().len() + 1;
-        }
-        (self.at, self.part) = (self.shown.plan.steps.len() + row, None);
-    }
-
     /// Takes the part under the cursor or leaves it out, and plans again; returns false if the cursor is on no part.
     pub(super) fn toggle_part(&mut self, model: &Model) -> bool {
         let Some((step, part)) = self.chosen_part() else { return false };

@@ -118,11 +118,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::AcceptUnverified if screen.each().all(|plan| plan.shown.plan.unchecked().next().is_none()) => {
             Err(Unavailable::AllVerified)
         }
-        Action::NextTrouble | Action::PreviousTrouble
-            if screen.each().all(|plan| plan.shown.plan.decisive_findings().next().is_none()) =>
-        {
-            Err(Unavailable::NothingWrong)
-        }
+        Action::NextTrouble | Action::PreviousTrouble if !screen.has_findings(model) => Err(Unavailable::NothingWrong),
         Action::ToggleFold if screen.chosen_option.is_some() => Ok(()),
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold | Action::MarkAll => {
             parts::check(model, screen, action)

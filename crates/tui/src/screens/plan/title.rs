@@ -39,6 +39,8 @@ pub(super) fn of_group(model: &Model, plan: &PlanState) -> StyledText {
         // The heading may be that of several updates.
         _ if plan.shown.plan.refresh => Vec::new(),
         Some(text) => vec![text],
+        // The other groups may have steps, so the screen must not say that there is nothing to do.
+        None if plan.shown.plan.has_nothing_to_do() => styled(StyleRole::Dim, "no change"),
         None if plan.is_left_out() => styled(StyleRole::Dim, plan.shown.plan.headline()),
         None => styled(StyleRole::Dim, duration(model, plan)),
     }

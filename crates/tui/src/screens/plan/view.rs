@@ -1,17 +1,16 @@
-//! The view of a plan: its steps in the table, and in the pane what speaks against it, then what the selected step does.
+//! The view of a plan: its steps and their summary, and in the pane what speaks against it, then what the selected step does.
 
 use pinnace_core::admission::Freshness;
+use pinnace_core::swarm::GroupKey;
 use ratatui::Frame;
 
 use super::pane::PlanPane;
-use super::{PlanState, title};
+use super::{PlanState, summary, title};
 use crate::config::StyleRole;
-use crate::layout::Panes;
 use crate::model::Model;
-use crate::widgets::frame;
+use crate::widgets::change_page::{ChangePage, WantedLines, charted_group};
 use crate::widgets::line_builder::select;
 use crate::widgets::step_table::{StepPlace, StepStatus, StepTable};
-use crate::widgets::styled_text::styled;
 use crate::widgets::table::Table;
 
 /// A plan laid out for the screen.
@@ -19,7 +18,8 @@ struct PlanPage<'a> {
     steps: StepTable,
     cursor: StepPlace,
     pane: PlanPane<'a>,
-    panes: Panes,
+    charted: Option<GroupKey>,
+    page: ChangePage,
 }
 
 impl<'a> PlanPage<'a> {
@@ -30,49 +30,70 @@ impl<'a> PlanPage<'a> {
                 steps.add_group(model, plan.cluster, &plan.shown.plan.group, title::of_group(model, plan));
             }
             let shown = plan.in_its_turn();
-            steps.add_plan(model, &shown, |_, step| {
-                let mut status = StepStatus::planned(&shown, step);
-                if plan.has_left_out(step) {
-                    status.text = styled(StyleRole::Dim, "left out");
-                }
-                status
-            });
+            steps.add_plan(model, &shown, |_, step| StepStatus::planned(&shown, step));
         }
-        let cursor = StepPlace {
-            plan: screen.others.before.len(),
-            step: screen.at,
-            part: screen.chosen_part().and(screen.part),
-        };
         let pane = PlanPane::new(model, screen, steps.shows_origins(model));
-        let panes = model.panes(steps.lines(), pane.urgent_lines);
-        Self { steps, cursor, pane, panes }
+        let mut cursor = screen.cursor();
+        // A new plan may no longer show the finding that the cursor was on.
+        if pane.chosen.is_none() && cursor.step >= screen.shown.plan.steps.len() {
+            cursor.step = 0;
+        }
+        let charted = charted_group(&model.clusters[screen.cluster].world, &screen.shown.plan);
+        let wanted = WantedLines {
+            table: steps.lines(),
+            urgent: pane.urgent_lines,
+            pane: pane.pane.lines.len(),
+            has_summary: screen.has_work(),
+            has_chart: charted.is_some(),
+        };
+        Self { page: ChangePage::new(model, wanted), steps, cursor, pane, charted }
     }
 }
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &PlanState) {
-    let PlanPage { steps, cursor, mut pane, panes } = PlanPage::new(model, screen);
+    let PlanPage { steps, cursor, mut pane, charted, page } = PlanPage::new(model, screen);
     let table = match steps.lines() {
         0 if screen.fresh == Freshness::Incomplete => Table::empty(StyleRole::Dim, "planning …"),
         0 => Table::empty(StyleRole::Text, screen.shown.plan.headline()),
-        _ => steps.table(&panes, cursor, "IMPACT"),
+        _ => steps.table(&page.panes, cursor, "IMPACT"),
     };
-    let top = pane.top(&panes);
+    let top = pane.top(&page.panes);
     pane.pane.lines.drain(..top);
-    frame::view(frame, model, &panes, &title::of_screen(model, screen), &table, &pane.pane);
+    let summary = screen.has_work().then(|| summary::of(model, screen));
+    page.view(frame, model, (&title::of_screen(model, screen), &table), summary.as_ref(), &pane.pane);
+    if let Some(group) = charted {
+        let plans: Vec<_> = screen.each().map(|plan| &plan.shown.plan).collect();
+        page.view_chart(frame, model, &model.clusters[screen.cluster].world, &group, &plans);
+    }
     if let Some(chosen) = pane.chosen {
-        select(frame, panes.pane, chosen.start - top, model, true);
+        select(frame, page.panes.pane, chosen.start - top, model, true);
     }
 }
 
 /// Returns the step or the part at a cell of the screen.
 pub(super) fn place_at(model: &Model, screen: &PlanState, column: u16, row: u16) -> Option<StepPlace> {
-    let page = PlanPage::new(model, screen);
-    page.steps.place_at(&page.panes, page.cursor, column, row)
+    let PlanPage { steps, cursor, page, .. } = PlanPage::new(model, screen);
+    steps.place_at(&page.panes, cursor, column, row)
+}
+
+/// Lists where the arrow keys take the cursor. The cursor leaves the table only to scroll a pane that is too short.
+pub(super) fn cursor_places(model: &Model, screen: &PlanState) -> Vec<StepPlace> {
+    let PlanPage { steps, pane, page, .. } = PlanPage::new(model, screen);
+    let mut places = steps.places();
+    if pane.chosen.is_some() || pane.pane.lines.len() > page.panes.pane_lines() {
+        places.extend(pane.findings);
+    }
+    places
+}
+
+/// Lists the findings in the pane, from top to bottom.
+pub(super) fn finding_places(model: &Model, screen: &PlanState) -> Vec<StepPlace> {
+    PlanPane::new(model, screen, false).findings
 }
 
 /// Returns how many warnings, from the first one on, were on the screen by now, and the place of the next one.
 pub(super) fn read_warnings(model: &Model, screen: &PlanState) -> (usize, Option<StepPlace>) {
-    let PlanPage { pane, panes, .. } = PlanPage::new(model, screen);
+    let PlanPage { pane, page: ChangePage { panes, .. }, .. } = PlanPage::new(model, screen);
     let in_view = pane.top(&panes)..pane.top(&panes) + panes.pane_lines();
     let known = screen.read_warnings.min(pane.warnings.len());
     // A warning that is longer than the pane was read once its beginning was there.

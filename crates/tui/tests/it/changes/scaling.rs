@@ -133,7 +133,7 @@ fn a_task_that_a_change_starts_is_in_one_state() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let lines = lines_of(&state);
     assert!(lines.iter().any(|line| line.contains("slot 6   running")), "{lines:#?}");
-    assert!(!lines.iter().any(|line| line.chars().skip(76).collect::<String>().contains("pending")), "{lines:#?}");
+    assert!(!lines.iter().any(|line| line.contains("slot 6   pending")), "{lines:#?}");
 }
 
 #[test]

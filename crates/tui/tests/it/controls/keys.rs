@@ -345,7 +345,7 @@ fn a_text_of_wide_characters_can_be_read_to_its_end() {
 fn closed_screens_open_again_until_another_is_opened() {
     let mut state = night();
     let depth = |state: &State| state.screens.len();
-    let is_timeline = |state: &State| lines_of(state)[1].contains("╭ All events");
+    let is_timeline = |state: &State| lines_of(state)[1].contains("╭ History ─");
     press(&mut state, "n enter v");
     assert!(depth(&state) == 2 && is_timeline(&state));
     press(&mut state, "alt-left ctrl-o");
@@ -394,8 +394,8 @@ fn the_history_of_a_service_says_so_and_names_the_key_for_the_whole_cluster() {
     let mut state = console(120, 40, seen);
     state.fleet.cursor = Some(FleetRowId::Service("shop_web-id".into()));
     let help = Action::History.help();
-    assert!(help.contains("those of the service or group that this screen is about"), "{help}");
+    assert!(help.contains("of the service or group that this screen is about"), "{help}");
     press(&mut state, "enter h");
     let shown = lines_of(&state);
-    assert!(shown[1].contains("History of shop_web") && shown[39].contains("v all events"), "{shown:#?}");
+    assert!(shown[1].contains("History of shop_web") && shown[39].contains("h history of the cluster"), "{shown:#?}");
 }

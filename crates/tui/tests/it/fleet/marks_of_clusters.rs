@@ -111,7 +111,7 @@ fn the_header_names_the_cluster_of_the_plan_under_the_cursor() {
     let mut state = planned(120, 40);
     let titles = |state: &mut State| {
         let title = lines_of(state)[0].clone();
-        press(state, "down down");
+        press(state, "down");
         title
     };
     for name in CLUSTERS {

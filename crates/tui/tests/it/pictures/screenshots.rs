@@ -8,13 +8,13 @@ use std::path::PathBuf;
 use pinnace_core::change::ChangeState;
 use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_tui::app::State;
-use pinnace_tui::config::{StyleRole, Theme};
+use pinnace_tui::config::Theme;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 
 use crate::drawing::{draw_at, lines};
 use crate::fixture::{PG, change, pinned, press};
-use crate::pictures::svg::svg;
+use crate::pictures::svg::{TERMINALS, svg};
 use crate::scenario;
 use crate::screen_states::{self, Condition};
 
@@ -46,7 +46,7 @@ fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     for _ in 0..12 {
         scenario::pass(&mut state, 1000);
     }
-    press(&mut state, "v");
+    press(&mut state, "h");
     steps.push(("timeline", state));
     steps
 }
@@ -57,17 +57,17 @@ fn pictures() -> BTreeMap<String, String> {
     let states = tour(SHOWN).into_iter().chain([drain]);
     let mut files = BTreeMap::new();
     for (name, state) in states {
-        for (shade, theme) in [("dark", "night"), ("light", "day")] {
-            let (theme, _) = Theme::load(theme, &[]);
-            let buffer = draw_at(&state, (state.model.size.width, state.model.size.height), &theme);
-            files.insert(format!("{name}-{shade}.svg"), svg(&buffer, theme.style(StyleRole::Screen)));
-            files.insert(format!("{name}.txt"), lines(&buffer).join("\n") + "\n");
+        let buffer =
+            draw_at(&state, (state.model.size.width, state.model.size.height), &Theme::load("terminal", &[]).0);
+        files.insert(format!("{name}.txt"), lines(&buffer).join("\n") + "\n");
+        for terminal in &TERMINALS {
+            files.insert(format!("{name}-{}.svg", terminal.name), svg(&buffer, terminal));
         }
     }
     files
 }
 
-fn folder() -> PathBuf {
+pub(super) fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../screenshots")
 }
 

@@ -2,29 +2,60 @@
 
 use std::fmt::Write as _;
 
-use ratatui::buffer::Buffer;
-use ratatui::style::{Color, Modifier, Style};
+use ratatui::buffer::{Buffer, Cell};
+use ratatui::style::{Color, Modifier};
 
 /// The size of a cell, in units of the picture.
 const CELL: (usize, usize) = (8, 17);
 /// The room around the screen.
 const MARGIN: usize = 8;
 
+/// The colours of a terminal, which the default theme leaves to it.
+pub struct TerminalColors {
+    pub name: &'static str,
+    background: u32,
+    text: u32,
+    /// Red, green, yellow, blue, magenta and cyan.
+    hues: [u32; 6],
+}
+
+pub const TERMINALS: [TerminalColors; 2] = [
+    TerminalColors {
+        name: "dark",
+        background: 0x0d_11_17,
+        text: 0xdd_dd_dd,
+        hues: [0xf1_5c_5c, 0x3f_c5_7b, 0xe5_c0_4b, 0x5b_9b_f0, 0xc6_78_dd, 0x3c_bc_d4],
+    },
+    TerminalColors {
+        name: "light",
+        background: 0xff_ff_ff,
+        text: 0x1f_23_28,
+        hues: [0xcf_22_2e, 0x11_63_29, 0x7d_4e_00, 0x09_69_da, 0x82_50_df, 0x1b_7c_83],
+    },
+];
+
+/// How a cell looks in a terminal.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Look {
+    text: u32,
+    background: u32,
+    is_bold: bool,
+}
+
 /// Cells beside each other on one line, drawn as one text.
 struct TextRun {
     x: usize,
     text: String,
     cells: usize,
-    style: Style,
+    look: Look,
 }
 
-/// Draws a buffer; `screen` has the colours of cells without their own.
-pub fn svg(buffer: &Buffer, screen: Style) -> String {
-    picture(buffer, screen, &cells(buffer, screen))
+pub fn svg(buffer: &Buffer, terminal: &TerminalColors) -> String {
+    picture(buffer, terminal, &cells(buffer, terminal))
 }
 
 /// Draws buffers one after another, each for so many seconds, in a loop. Without animations, the first one stays.
-pub fn animation(frames: &[(Buffer, u32)], screen: Style) -> String {
+pub fn animation(frames: &[(Buffer, u32)], terminal: &TerminalColors) -> String {
     let total: u32 = frames.iter().map(|(_, seconds)| seconds).sum();
     let (mut out, mut start) = (String::new(), 0);
     for (buffer, seconds) in frames {
@@ -34,32 +65,32 @@ pub fn animation(frames: &[(Buffer, u32)], screen: Style) -> String {
             "<g opacity=\"{}\">\n<animate attributeName=\"opacity\" calcMode=\"discrete\" values=\"0;1;0\" \
              keyTimes=\"0;{from:.3};{to:.3}\" dur=\"{total}s\" repeatCount=\"indefinite\"/>\n{}</g>\n",
             u8::from(start == 0),
-            cells(buffer, screen)
+            cells(buffer, terminal)
         );
         start += seconds;
     }
-    picture(&frames[0].0, screen, &out)
+    picture(&frames[0].0, terminal, &out)
 }
 
-fn picture(buffer: &Buffer, screen: Style, content: &str) -> String {
+fn picture(buffer: &Buffer, terminal: &TerminalColors, content: &str) -> String {
     let (columns, rows) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
     let (width, height) = (columns * CELL.0 + 2 * MARGIN, rows * CELL.1 + 2 * MARGIN);
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" font-size=\"13\" \
          font-family=\"ui-monospace,SFMono-Regular,Menlo,Consolas,'DejaVu Sans Mono',monospace\">\n\
-         <rect width=\"{width}\" height=\"{height}\" rx=\"6\" fill=\"{}\"/>\n{content}</svg>\n",
-        hex(screen.bg).unwrap_or_default()
+         <rect width=\"{width}\" height=\"{height}\" rx=\"6\" fill=\"#{:06x}\"/>\n{content}</svg>\n",
+        terminal.background
     )
 }
 
-fn cells(buffer: &Buffer, screen: Style) -> String {
+fn cells(buffer: &Buffer, terminal: &TerminalColors) -> String {
     let mut out = String::new();
     for y in 0..buffer.area.height {
         let top = MARGIN + usize::from(y) * CELL.1;
-        for run in runs(buffer, y, screen) {
+        for run in runs(buffer, y, terminal) {
             let (left, width) = (MARGIN + run.x * CELL.0, run.cells * CELL.0);
-            if run.style.bg != screen.bg {
-                let fill = hex(run.style.bg).unwrap_or_default();
+            if run.look.background != terminal.background {
+                let fill = format!("#{:06x}", run.look.background);
                 let _ = writeln!(out, "<path fill=\"{fill}\" d=\"M{left} {top}h{width}v{}h-{width}z\"/>", CELL.1);
             }
             if !run.text.trim().is_empty() {
@@ -75,17 +106,15 @@ fn put_text(out: &mut String, run: &TextRun, (x, y): (usize, usize)) {
     let text = run.text.trim();
     // The length keeps the columns in line, whatever font the reader has.
     let length = (run.cells - (run.text.len() - text.len())) * CELL.0;
-    let weight = if run.style.add_modifier.contains(Modifier::BOLD) { " font-weight=\"bold\"" } else { "" };
-    let dim = if run.style.add_modifier.contains(Modifier::DIM) { " opacity=\".6\"" } else { "" };
+    let weight = if run.look.is_bold { " font-weight=\"bold\"" } else { "" };
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace(' ', "\u{a0}");
-    let fill = hex(run.style.fg).unwrap_or_default();
+    let fill = format!("#{:06x}", run.look.text);
     let x = x + blanks * CELL.0;
-    let _ =
-        writeln!(out, "<text x=\"{x}\" y=\"{y}\" fill=\"{fill}\"{weight}{dim} textLength=\"{length}\">{text}</text>");
+    let _ = writeln!(out, "<text x=\"{x}\" y=\"{y}\" fill=\"{fill}\"{weight} textLength=\"{length}\">{text}</text>");
 }
 
 /// Joins the cells of a line that have the same style. Each symbol stands alone: its glyph may come from another font.
-fn runs(buffer: &Buffer, y: u16, screen: Style) -> Vec<TextRun> {
+fn runs(buffer: &Buffer, y: u16, terminal: &TerminalColors) -> Vec<TextRun> {
     let mut runs: Vec<TextRun> = Vec::new();
     let mut covered = 0;
     for x in 0..buffer.area.width {
@@ -94,57 +123,63 @@ fn runs(buffer: &Buffer, y: u16, screen: Style) -> Vec<TextRun> {
             continue;
         }
         let cell = &buffer[(x, y)];
-        let (symbol, style) = (cell.symbol(), screen.patch(known(cell.style())));
+        let (symbol, look) = (cell.symbol(), terminal.look(cell));
         let cells = pinnace_tui::wrap::width(symbol).max(1);
         covered = cells - 1;
         match runs.last_mut() {
-            Some(last) if last.style == style && last.text.is_ascii() && symbol.is_ascii() => {
+            Some(last) if last.look == look && last.text.is_ascii() && symbol.is_ascii() => {
                 last.text.push_str(symbol);
                 last.cells += cells;
             }
-            _ => runs.push(TextRun { x: usize::from(x), text: symbol.to_owned(), cells, style }),
+            _ => runs.push(TextRun { x: usize::from(x), text: symbol.to_owned(), cells, look }),
         }
     }
     runs
 }
 
-/// Returns a style without the colours that mean the terminal's own.
-fn known(style: Style) -> Style {
-    let own = |color: Option<Color>| color.filter(|color| *color != Color::Reset);
-    Style { fg: own(style.fg), bg: own(style.bg), underline_color: None, ..style }
-}
-
-/// Returns a colour as a dark terminal shows it.
-fn hex(color: Option<Color>) -> Option<String> {
-    let (red, green, blue) = match color? {
-        Color::Rgb(red, green, blue) => (red, green, blue),
-        Color::Red | Color::LightRed => (0xf1, 0x5c, 0x5c),
-        Color::Green | Color::LightGreen => (0x3f, 0xc5, 0x7b),
-        Color::Yellow | Color::LightYellow => (0xe5, 0xc0, 0x4b),
-        Color::Blue | Color::LightBlue => (0x5b, 0x9b, 0xf0),
-        Color::Magenta | Color::LightMagenta => (0xc6, 0x78, 0xdd),
-        Color::Cyan | Color::LightCyan => (0x3c, 0xbc, 0xd4),
-        Color::DarkGray => (0x80, 0x80, 0x80),
-        Color::Gray | Color::White => (0xe5, 0xe5, 0xe5),
-        Color::Indexed(grey @ 232..) => [8 + (grey - 232) * 10; 3].into(),
-        Color::Indexed(index @ 16..) => {
-            let steps = [(index - 16) / 36, (index - 16) / 6 % 6, (index - 16) % 6];
-            steps.map(|step| if step == 0 { 0 } else { 55 + 40 * step }).into()
+impl TerminalColors {
+    fn look(&self, cell: &Cell) -> Look {
+        let (mut text, mut background) = (self.rgb(cell.fg, self.text), self.rgb(cell.bg, self.background));
+        if cell.modifier.contains(Modifier::DIM) {
+            let [text_bytes, below] = [text, background].map(u32::to_be_bytes);
+            text = u32::from_be_bytes(std::array::from_fn(|at| text_bytes[at] / 3 * 2 + below[at] / 3));
         }
-        _ => return None,
-    };
-    Some(format!("#{red:02x}{green:02x}{blue:02x}"))
+        if cell.modifier.contains(Modifier::REVERSED) {
+            (text, background) = (background, text);
+        }
+        Look { text, background, is_bold: cell.modifier.contains(Modifier::BOLD) }
+    }
+
+    fn rgb(&self, color: Color, own: u32) -> u32 {
+        let [red, green, blue] = match color {
+            Color::Reset => return own,
+            Color::Red | Color::LightRed => return self.hues[0],
+            Color::Green | Color::LightGreen => return self.hues[1],
+            Color::Yellow | Color::LightYellow => return self.hues[2],
+            Color::Blue | Color::LightBlue => return self.hues[3],
+            Color::Magenta | Color::LightMagenta => return self.hues[4],
+            Color::Cyan | Color::LightCyan => return self.hues[5],
+            Color::Rgb(red, green, blue) => [red, green, blue],
+            Color::Indexed(grey @ 232..) => [8 + (grey - 232) * 10; 3],
+            Color::Indexed(index @ 16..) => {
+                let steps = [(index - 16) / 36, (index - 16) / 6 % 6, (index - 16) % 6];
+                steps.map(|step| if step == 0 { 0 } else { 55 + 40 * step })
+            }
+            _ => panic!("the pictures have no value for {color}"),
+        };
+        u32::from_be_bytes([0, red, green, blue])
+    }
 }
 
 #[test]
 fn a_colour_of_the_256_has_its_value() {
-    assert_eq!(hex(Some(Color::Indexed(210))).as_deref(), Some("#ff8787"));
+    assert_eq!(TERMINALS[0].rgb(Color::Indexed(210), 0), 0xff_87_87);
 }
 
 #[test]
 fn each_frame_of_an_animation_has_its_share_of_the_time() {
     let frames = [(Buffer::with_lines(["one"]), 1), (Buffer::with_lines(["two"]), 3)];
-    let picture = animation(&frames, Style::new());
+    let picture = animation(&frames, &TERMINALS[0]);
     let times: Vec<&str> = picture.split("keyTimes=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
     assert_eq!(times, ["0;0.000;0.250", "0;0.250;1.000"]);
 }

@@ -58,7 +58,7 @@ async fn a_rollback_is_direct_and_one_key_makes_it_last() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the difference", 30, |text| text.contains("off-spec")).await;
     desk.press("g g down");
-    desk.wait("the key", 30, |text| text.contains("V make it last")).await;
+    desk.wait("the key", 30, |text| text.contains("V make permanent")).await;
     desk.press("V");
     desk.wait("the plan", 30, |text| text.contains("control plane") && text.contains("a apply")).await;
     desk.press("a");

@@ -46,7 +46,7 @@ async fn a_spec_without_the_pin_does_not_downgrade_by_either_way() {
         let file = operator.home().join("spec.json");
         std::fs::write(&file, spec(&operator).to_string()).unwrap();
         let said = operator.run(&["apply", "shop", &format!("--pin=n2={}", image(NEW)), "--ack"]).await.exit(0);
-        assert!(last_lines(&said).iter().any(|line| line.contains("makes it last")), "{said:?}");
+        assert!(last_lines(&said).iter().any(|line| line.contains("makes the change permanent")), "{said:?}");
         let said =
             operator.run(&["apply", "shop", "--pins", file.to_str().unwrap(), "--via", way, "--ack"]).await.exit(0);
         assert_eq!(runs(&operator), [OLD, OLD, NEW], "{said:?}");
@@ -116,7 +116,10 @@ async fn a_lost_request_is_sent_again_although_an_earlier_task_had_the_same_spec
 async fn no_plan_advises_a_way_that_would_be_refused() {
     let operator = operator("v0.10.0", MCP);
     let said = operator.run(&["plan", "shop", "--pin", &image(OWN)]).await;
-    assert!(said.has("this change cannot go into the database spec") && !said.has("makes it last"), "{said:?}");
+    assert!(
+        said.has("this change cannot go into the database spec") && !said.has("makes the change permanent"),
+        "{said:?}"
+    );
 }
 
 #[tokio::test(start_paused = true)]

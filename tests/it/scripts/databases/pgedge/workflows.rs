@@ -59,11 +59,11 @@ async fn by_keys(operator: &Operator, edit: Edit) -> bool {
     desk.wait("the plan", 30, |text| text.contains("The control plane makes this") && text.contains("a apply")).await;
     desk.press("a");
     if matches!(edit, Edit::Pin(".", OWN)) {
-        desk.wait("the turn of each instance", 60, |text| text.contains("○ waiting") && text.contains("not started"))
+        desk.wait("the turn of each instance", 60, |text| text.contains("○ waiting") && text.contains("  waiting"))
             .await;
     }
     desk.wait("the end", 400, |text| text.contains("Done.")).await;
-    assert!(!desk.text().contains("make it last"), "{}", desk.text());
+    assert!(!desk.text().contains("make permanent"), "{}", desk.text());
     true
 }
 
@@ -120,7 +120,7 @@ async fn every_way_to_clear_a_custom_pin_returns_to_the_manifest() {
             "{said:?}"
         );
         assert!(!said.has("major-jump"), "{said:?}");
-        assert_eq!(said.has("`--via control-plane` makes it last"), !is_lasting, "{said:?}");
+        assert_eq!(said.has("`--via control-plane` makes the change permanent"), !is_lasting, "{said:?}");
     }
 }
 
@@ -148,7 +148,7 @@ async fn a_pin_is_direct_on_request_or_if_the_control_plane_would_refuse_it() {
         assert!(posts(&operator).is_empty());
         assert_eq!(desk.text().contains(" V "), !is_refused, "{}", desk.text());
         if !is_refused {
-            desk.wait("the key", 30, |text| text.contains("V make it last")).await;
+            desk.wait("the key", 30, |text| text.contains("V make permanent")).await;
             desk.press("V");
             desk.wait("the spec's plan", 30, |text| text.contains("preview") && text.contains("a apply")).await;
             desk.press("a");

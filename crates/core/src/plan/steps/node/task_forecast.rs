@@ -181,7 +181,7 @@ pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<
 
 impl Step {
     /// Describes the fates of the tasks on a node that is drained, the most urgent first; empty for all other steps.
-    pub(crate) fn forecast_lines(&self) -> Vec<ForecastLine> {
+    pub fn forecast_lines(&self) -> Vec<ForecastLine> {
         let mut groups: Vec<(&TaskForecast, Vec<(String, usize)>)> = Vec::new();
         let mut tasks: Vec<&TaskForecast> = self.forecast().iter().collect();
         tasks.sort_by(|one, other| {

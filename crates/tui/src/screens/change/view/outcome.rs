@@ -12,62 +12,69 @@ use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Naming, Service, ServiceMode, Task, TaskState};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::sentence::{instruction, statement};
+use pinnace_core::text::sentence::instruction;
+use pinnace_core::world::World;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
-use crate::model::changes::find;
-use crate::screens::Screen as _;
 use crate::screens::change::view::ChangeView;
 use crate::widgets::hint;
+use crate::widgets::pane::Pane;
+use crate::widgets::plan_summary::fits;
+use crate::widgets::styled_text::styled;
 use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
-    /// Says which keys lead on, as far as they work here. A next step without such a key gets a sentence before them.
-    fn next_steps(&self, outcome: Option<&Outcome>, lines: &mut Vec<Line<'static>>) {
-        let key = |action| self.model.key(KeyContext::Change, action);
-        // A change in several clusters has a way back in each.
-        let cluster = clean(self.model.clusters[self.screen.cluster].title());
-        let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
-        let mut choices = Vec::new();
-        for next in outcome.iter().flat_map(|outcome| outcome.next.iter().chain(&outcome.left_to_do)) {
-            match next.command().and_then(|command| hint::binding(command, KeyContext::Change)) {
-                Some((_, Action::Details)) => choices.push(format!("{} for the cause", key(Action::Details))),
-                Some((_, Action::Rollback)) => {
-                    if self.offers_rollback() {
-                        choices.push(format!("{} to plan a rollback{place}", key(Action::Rollback)));
-                    }
+    /// Says what to do next. The summary has the rollback.
+    fn next_steps(&self, outcome: &Outcome, lines: &mut Vec<Line<'static>>) {
+        for next in outcome.next.iter().chain(&outcome.left_to_do) {
+            let text = match next.command().and_then(|command| hint::binding(command, KeyContext::Change)) {
+                Some((_, Action::Rollback)) => continue,
+                Some((_, Action::Details)) => {
+                    format!("Press {} for the cause.", self.model.key(KeyContext::Change, Action::Details))
                 }
                 Some((_, Action::Redeploy)) => {
                     let key = self.model.key(KeyContext::Fleet, Action::Redeploy);
-                    choices.push(format!("{key} on the group to restart all tasks"));
+                    format!("Press {key} on the group to restart all tasks.")
                 }
-                _ => self.say(StyleRole::Hint, &hint::text(next, self.model, KeyContext::Change), lines),
-            }
+                _ => hint::text(next, self.model, KeyContext::Change),
+            };
+            self.say(StyleRole::Hint, &text, lines);
         }
-        if choices.is_empty() || outcome.is_some_and(|outcome| outcome.verdict == Verdict::Done) {
-            choices.insert(0, format!("{} to close", key(Action::Back)));
-        }
-        self.say(StyleRole::Hint, &instruction(&format!("press {}", choices.join(", or "))), lines);
     }
 
-    /// Adds the outcome, what became of the services since, and what to press next. The stored `summary` stands in for a plan that
-    /// is not read.
-    pub(super) fn ended(&self, state: ChangeState, summary: &str, lines: &mut Vec<Line<'static>>) {
+    fn outcome(&self, state: ChangeState) -> Option<Outcome> {
         let progress = &self.seen.progress;
-        let ended =
-            self.seen.plan.map(|plan| EndedChange { plan, progress, state: Some(state), edited: &self.seen.edited });
-        let outcome = ended.map(|ended| ended.outcome(Naming::Full));
-        let headline = outcome.as_ref().map_or(summary, |outcome| &outcome.headline);
-        let (sign, role) = match symbols::change(state) {
-            _ if outcome.as_ref().is_some_and(|outcome| outcome.verdict == Verdict::NeedsAttention) => {
-                ("!", StyleRole::Warning)
-            }
-            (sign, StyleRole::Ok) => (sign, StyleRole::Title),
-            other => other,
+        let ended = EndedChange { plan: self.seen.plan?, progress, state: Some(state), edited: &self.seen.edited };
+        Some(ended.outcome(Naming::Full))
+    }
+
+    /// Says how the change has ended, if it has. The stored summary stands in for a plan that is not read.
+    pub(super) fn headline(&self) -> Option<(StyleRole, String)> {
+        let (state, summary) = self.seen.progress.ended.as_ref()?;
+        let outcome = self.outcome(*state);
+        let (sign, role) = match outcome.as_ref().map(|outcome| outcome.verdict) {
+            Some(Verdict::NeedsAttention) => ("!", StyleRole::Warning),
+            Some(Verdict::TooEarly) => ("?", StyleRole::Waiting),
+            _ if *state == ChangeState::Done => ("✓", StyleRole::Title),
+            _ => symbols::change(*state),
         };
-        self.say(role, &format!("{sign} {}", instruction(&clean(headline))), lines);
+        let headline = outcome.as_ref().map_or(summary, |outcome| &outcome.headline);
+        Some((role, format!("{sign} {}", instruction(&clean(headline)))))
+    }
+
+    /// Adds what the summary does not say of the outcome, what became of the services since, and what to do next.
+    pub(super) fn ended(&self, state: ChangeState, lines: &mut Vec<Line<'static>>) {
+        let progress = &self.seen.progress;
+        let is_in_summary = |headline: &(StyleRole, String)| {
+            self.screen.finished_refresh(self.seen).is_none() && fits(self.model, &vec![headline.clone()])
+        };
+        let outcome = self.outcome(state);
+        let is_news = outcome.as_ref().is_none_or(|outcome| outcome.verdict != Verdict::Done);
+        if let Some((role, text)) = self.headline().filter(|headline| is_news && !is_in_summary(headline)) {
+            self.say(role, &text, lines);
+        }
         for (kind, text) in effect_lines(&progress.effects, str::to_owned) {
             let role = match kind {
                 NewsKind::Good => StyleRole::Text,
@@ -83,8 +90,8 @@ impl<'a> ChangeView<'a> {
         {
             self.say(StyleRole::Text, &format!("Now {running}."), lines);
         }
-        let local = find(&self.model.clusters[self.screen.cluster].local_changes, &self.screen.id);
-        for (severity, text) in local.iter().flat_map(|local| &local.queue_end) {
+        let in_summary = usize::from(self.refresh_result().is_some_and(|text| fits(self.model, &text)));
+        for (severity, text) in self.seen.local.iter().flat_map(|local| &local.queue_end).skip(in_summary) {
             self.say(
                 if *severity == Severity::Info { StyleRole::Text } else { StyleRole::Warning },
                 &clean(text),
@@ -99,40 +106,47 @@ impl<'a> ChangeView<'a> {
         if let Some(uneven) = self.screen.uneven(self.model) {
             self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
         }
-        if state == ChangeState::Done {
-            let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
-            let key = self
-                .model
-                .config
-                .keymap
-                .keys_for(KeyContext::Change, Action::MakePermanent)
-                .filter(|_| is_managed && self.seen.may_go_into_spec());
-            let way = key.map(|key| format!("; {key} makes this change permanent")).unwrap_or_default();
-            for message in self.overwritten() {
-                self.say(StyleRole::Text, &statement(&(clean(message) + &way)), lines);
+        if let Some(outcome) = &outcome {
+            self.next_steps(outcome, lines);
+        }
+    }
+
+    /// Adds what would undo the changes later, such as the next deploy of a stack file. Each reminder appears once, when all is over.
+    pub(super) fn add_reminders(&self, pane: &mut Pane<'_>) {
+        if self.seen.progress.ended.is_none() || self.screen.has_more_to_apply(self.seen) {
+            return;
+        }
+        let others = (0..self.screen.place).filter_map(|place| {
+            let local = self.screen.local_change(self.model, place)?;
+            Some((self.screen.batch[place].0, &*local.plan, &local.progress))
+        });
+        let own = self.seen.plan.map(|plan| (self.screen.cluster, plan, &*self.seen.progress));
+        let mut reminders = Vec::new();
+        for (cluster, plan, progress) in others.chain(own) {
+            let world = &self.model.clusters[cluster].world;
+            if !matches!(progress.ended, Some((ChangeState::Done, _))) {
+                continue;
+            }
+            for finding in overwritten(world, plan) {
+                let reminder = self.reminder(finding, world.managed(&plan.group).is_some());
+                if !reminders.contains(&reminder) {
+                    reminders.push(reminder);
+                }
             }
         }
-        self.next_steps(outcome.as_ref(), lines);
+        for reminder in reminders {
+            pane.item(StyleRole::Info, "·", &styled(StyleRole::Text, reminder));
+        }
     }
 
-    /// Returns whether the hint names the key for a rollback. Below a dialog, no key of the screen is refused.
-    fn offers_rollback(&self) -> bool {
-        self.model.focus.dialog.is_some()
-            || self.screen.resolve(self.model, &self.screen.selection(self.model), Action::Rollback).is_ok()
-    }
-
-    /// Returns what the plan says about owners who will restore their own image, while a service has that of the plan.
-    fn overwritten(&self) -> BTreeSet<&'a str> {
-        let world = &self.model.clusters[self.screen.cluster].world;
-        let lasts = |of: StepService<'_>| {
-            let service = world.services.get(of.id);
-            service.is_some_and(|service| service.image() == of.to.image)
-        };
-        let plan = self.seen.plan.filter(|plan| plan.active().filter_map(|(_, step)| step.service()).any(lasts));
-        let findings = plan.into_iter().flat_map(Plan::decisive_findings);
-        // Warnings are about the change itself, and were acknowledged.
-        let is_meant = |finding: &&Finding| finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info;
-        findings.filter(is_meant).map(|finding| finding.message.as_str()).collect()
+    fn reminder(&self, finding: &Finding, is_managed: bool) -> String {
+        let message = clean(&finding.message);
+        let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent);
+        match key.filter(|_| is_managed && self.seen.may_go_into_spec()) {
+            Some(key) => instruction(&format!("{message}; {key} makes this change permanent")),
+            None if is_managed || finding.hint.is_empty() => instruction(&message),
+            None => format!("{} {}", instruction(&message), hint::text(&finding.hint, self.model, KeyContext::Change)),
+        }
     }
 
     /// Adds the state of the group's other services, and which steps to come another tool changed.
@@ -251,6 +265,15 @@ impl<'a> ChangeView<'a> {
     pub(super) fn unit_of(&self, at: usize) -> Option<&'a Step> {
         self.seen.plan.and_then(|plan| plan.steps.get(at))
     }
+}
+
+/// Lists what a plan says about owners who will restore their own image, while a service still has the image of the plan.
+fn overwritten<'a>(world: &World, plan: &'a Plan) -> impl Iterator<Item = &'a Finding> {
+    let lasts = |of: StepService<'_>| world.services.get(of.id).is_some_and(|service| service.image() == of.to.image);
+    let has_lasted = plan.active().filter_map(|(_, step)| step.service()).any(lasts);
+    // Warnings are about the change itself, and were acknowledged.
+    let is_reminder = |finding: &Finding| finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info;
+    plan.decisive_findings().filter(move |finding| has_lasted && is_reminder(finding))
 }
 
 /// The most services that a sentence names.

@@ -1,24 +1,25 @@
 //! How far a change is: the last column of each step, and the bar in the title.
 
-use pinnace_core::change::{
-    ChangeAdvance, ChangeState, StepPhase, StepProgress, TaskLine, WHOLE, Wait, replaced_tasks,
-};
-use pinnace_core::plan::{GateWait, Impact, Plan, Step, StepAction, StepState};
-use pinnace_core::swarm::TaskState;
+use pinnace_core::change::{ChangeAdvance, ChangeState, StepPhase, StepProgress, WHOLE, replaced_tasks};
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState, TaskImpact};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 
 use super::ChangeView;
 use crate::config::StyleRole;
-use crate::model::changes::{ChangeKey, ChangeStage, LocalChange};
-use crate::screens::change::{ChangeScreenState, ShownChange, shown};
+use crate::model::changes::ChangeStage;
+use crate::model::clusters::ClusterId;
+use crate::model::step_stage::{StepStage, is_starting};
+use crate::screens::change::{ShownChange, shown};
 use crate::widgets::pane::Title;
-use crate::widgets::step_table::{self, StepPlace, StepStatus, StepTable};
+use crate::widgets::step_table::{self, StepStatus, StepTable};
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::widgets::symbols;
 
 /// The width of the bar, in cells.
 const BAR: usize = 16;
+const CHECKING: &str = "waiting for checks";
 /// The most tasks of a step that get a dot each.
 const MOST_DOTS: usize = 6;
 
@@ -26,39 +27,30 @@ impl ChangeView<'_> {
     /// Lists the steps of the change, between those of the groups that were planned with it.
     pub(super) fn steps(&self) -> StepTable {
         let mut table = StepTable::default();
-        let own_status = |at: usize, step: &Step| status(self.seen, at, step);
+        let is_going_on = self.seen.progress.ended.is_none() && !self.seen.is_left_open();
+        let own_status = |at: usize, step: &Step| status(self.seen, at, step, is_going_on);
         if let Some(plan) = self.seen.plan.filter(|_| self.screen.batch.is_empty()) {
             table.add_plan(self.model, plan, own_status);
         }
         for (nth, (cluster, plan)) in self.screen.batch.iter().enumerate() {
             table.add_group(self.model, *cluster, &plan.group, Vec::new());
-            if nth == self.cursor().plan {
+            if nth == self.screen.place {
                 table.add_plan(self.model, plan, own_status);
                 continue;
             }
-            let mut changes = self.model.clusters[*cluster].local_changes.iter().rev();
-            let change = changes.find(|change| change.plan.id == plan.id).and_then(LocalChange::change);
-            let key = change.filter(|_| nth < self.cursor().plan).map(|change| ChangeKey::Change(change.clone()));
-            let seen =
-                key.and_then(|key| shown(self.model, &ChangeScreenState::new(*cluster, plan.group.clone(), key)));
+            let is_to_come = nth > self.screen.place && self.screen.has_more_to_apply(self.seen);
+            let seen = shown(self.model, &self.screen.of_plan(self.model, nth));
             table.add_plan(self.model, plan, |at, step| match &seen {
-                Some(seen) => status(seen, at, step),
-                None => untouched(plan, step),
+                Some(seen) => status(seen, at, step, false),
+                None => untouched(plan, step, is_to_come),
             });
         }
         table
     }
 
-    pub(super) fn cursor(&self) -> StepPlace {
-        StepPlace { plan: self.screen.place, step: self.focus().unwrap_or(0), part: None }
-    }
-
     pub(super) fn title(&self) -> Title {
         let note = self.bar().unwrap_or_else(|| self.state());
-        let mut plans: Vec<&Plan> = self.screen.batch.iter().map(|(_, plan)| plan).collect();
-        if plans.is_empty() {
-            plans.extend(self.seen.plan);
-        }
+        let plans = self.screen.plans(self.seen);
         let name = match plans[..] {
             [] => format!("Change of {}", clean(&self.screen.group.name)),
             _ => step_table::title(self.model, &plans, text_width(&note)),
@@ -68,12 +60,19 @@ impl ChangeView<'_> {
 
     /// Describes a change that does not move.
     fn state(&self) -> StyledText {
+        let queue_end = self.seen.local.and_then(|local| local.queue_end.first());
         match (&self.seen.progress.ended, self.seen.stage) {
+            (Some((ChangeState::Done, _)), _) if queue_end.is_some_and(|(severity, _)| *severity != Severity::Info) => {
+                styled(StyleRole::Warning, "partly done")
+            }
             (Some((ChangeState::Done, _)), _) if self.seen.progress.broken_service().is_some() => {
                 styled(StyleRole::Failing, "broke a service")
             }
             (Some((ChangeState::Done, _)), _) if self.seen.progress.unrepaired_service().is_some() => {
                 styled(StyleRole::Warning, "still failing")
+            }
+            (Some((ChangeState::Done, _)), _) if self.seen.progress.is_too_early() => {
+                styled(StyleRole::Waiting, "too early to tell")
             }
             (Some((state, _)), _) => styled(symbols::change(*state).1, state.label()),
             (None, Some(ChangeStage::Refused { .. })) => styled(StyleRole::Failing, "not started"),
@@ -87,15 +86,22 @@ impl ChangeView<'_> {
     /// Shows how far the change is; `None` unless it runs here and waits for no answer.
     fn bar(&self) -> Option<StyledText> {
         let progress = &self.seen.progress;
-        let is_moving = self.seen.is_running() && progress.ended.is_none() && progress.asking.is_none();
+        let is_moving = match progress.ended {
+            Some(_) => self.screen.has_more_to_apply(self.seen),
+            None if self.seen.stage == Some(&ChangeStage::Claiming) => self.screen.place > 0,
+            None => self.seen.is_running() && progress.asking.is_none(),
+        };
         // What was reached is being undone.
         if !is_moving || progress.steps.iter().any(|step| step.state == StepState::RollingBack) {
             return None;
         }
         let advance =
             ChangeAdvance::of(self.seen.plan?, progress, (self.model.now, self.model.config.settings.settle()));
-        let groups = self.screen.batch.iter().filter(|(_, plan)| plan.active().next().is_some()).count().max(1);
-        let share = (self.cursor().plan as u64 * WHOLE + advance.share.max(self.seen.reached)) / groups as u64;
+        let own = advance.share.max(self.seen.local.map_or(0, |local| local.reached));
+        let count = |plans: &[(ClusterId, Plan)]| {
+            plans.iter().filter(|(_, plan)| plan.active().next().is_some()).count() as u64
+        };
+        let share = (count(&self.screen.batch[..self.screen.place]) * WHOLE + own) / count(&self.screen.batch).max(1);
         let full = usize::try_from(share * BAR as u64 / WHOLE).unwrap_or(0).min(BAR);
         Some(vec![
             (StyleRole::Accent, "━".repeat(full)),
@@ -105,15 +111,16 @@ impl ChangeView<'_> {
     }
 }
 
-fn untouched(plan: &Plan, step: &Step) -> StepStatus {
+/// Describes a step that has not begun. Only one that is still to come waits.
+fn untouched(plan: &Plan, step: &Step, is_to_come: bool) -> StepStatus {
     match step.action {
         StepAction::None => StepStatus::planned(plan, step),
         StepAction::Blocked => {
             StepStatus { sign: (" ", StyleRole::Dim), text: styled(StyleRole::Dim, "left out: blocked") }
         }
         _ => {
-            let mut text = styled(StyleRole::Dim, "not started");
-            if step.impact() == Some(Impact::Down) {
+            let mut text = styled(StyleRole::Dim, if is_to_come { "waiting" } else { "not started" });
+            if is_to_come && step.impact() == Some(Impact::Down) {
                 text.push((StyleRole::Waiting, "; will be down".to_owned()));
             }
             StepStatus { sign: symbols::unit(StepState::Untouched), text }
@@ -121,23 +128,38 @@ fn untouched(plan: &Plan, step: &Step) -> StepStatus {
     }
 }
 
-/// Says what a step in work does now.
-fn activity(planned: &Step, step: &StepProgress) -> String {
-    let starting = step.tasks.iter().find(|task| is_starting(task) && !task.node.is_empty());
-    if let Some(task) = starting {
-        return format!("starting on {}", clean(&task.node));
+/// Says what a step in progress does now. If the step has been further before, the words say why it is back.
+fn activity(planned: &Step, step: &StepProgress, furthest: StepStage) -> String {
+    let stage = StepStage::of(planned, step);
+    let verb = match planned.effect {
+        _ if planned.node().is_some() && planned.effect.restarts > 0 => "moving tasks",
+        TaskImpact { restarts: 1.., .. } => "restarting",
+        TaskImpact { starts: 1.., .. } => "starting",
+        TaskImpact { ends: 1.., .. } => "stopping",
+        _ => "updating",
+    };
+    let has_lost_task = step.has_relapsed || step.tasks.iter().any(|task| task.fresh && task.is_over());
+    let node = step.tasks.iter().find(|task| is_starting(task) && !task.node.is_empty()).map(|task| clean(&task.node));
+    match stage {
+        StepStage::Waiting | StepStage::Restarting if furthest == StepStage::Watching && planned.canary().is_some() => {
+            format!("{verb} the rest")
+        }
+        // Only a failed rollback goes forward again.
+        _ if step.has_returned() => "undoing the rollback".to_owned(),
+        StepStage::Restarting if furthest > stage && has_lost_task => format!("{verb}: a task ended"),
+        StepStage::Watching if step.has_relapsed => "watching: a task ended".to_owned(),
+        _ => match (stage.max(furthest), node) {
+            (StepStage::Waiting, _)
+                if matches!(step.phases.last(), Some((StepPhase::Verify | StepPhase::Check, _))) =>
+            {
+                CHECKING.to_owned()
+            }
+            (StepStage::Waiting, _) => "waiting".to_owned(),
+            (StepStage::Restarting, Some(node)) if planned.node().is_none() => format!("{verb} on {node}"),
+            (StepStage::Restarting, _) => verb.to_owned(),
+            (StepStage::Watching | StepStage::Done, _) => "watching".to_owned(),
+        },
     }
-    match step.steps().last() {
-        _ if step.wait == Some(Wait::Gate(GateWait::Turn)) => "waiting".to_owned(),
-        _ if step.wait == Some(Wait::Gate(GateWait::RestOfTask)) => "ready".to_owned(),
-        _ if step.wait == Some(Wait::MonitorPeriod) => StepPhase::Settle.label().to_owned(),
-        Some((StepPhase::Verify | StepPhase::Check, ..)) | None => "checking".to_owned(),
-        Some((phase, ..)) => phase.label_in(Some(planned), step.direction).to_owned(),
-    }
-}
-
-fn is_starting(task: &TaskLine) -> bool {
-    task.fresh && !task.is_over() && task.state != TaskState::Running.as_str()
 }
 
 /// Draws a dot for each task that a step starts or moves: full if it runs, half while it starts.
@@ -157,7 +179,7 @@ fn dots(planned: &Step, step: &StepProgress) -> StyledText {
 }
 
 /// Says how far a step is.
-fn status(seen: &ShownChange<'_>, at: usize, planned: &Step) -> StepStatus {
+fn status(seen: &ShownChange<'_>, at: usize, planned: &Step, is_going_on: bool) -> StepStatus {
     let (Some(plan), Some(step)) = (seen.plan, seen.progress.steps.get(at)) else {
         return StepStatus { sign: ("?", StyleRole::Unknown), text: Vec::new() };
     };
@@ -166,7 +188,7 @@ fn status(seen: &ShownChange<'_>, at: usize, planned: &Step) -> StepStatus {
     let has_not_begun =
         step.state == StepState::Untouched && (step.phases.is_empty() || seen.progress.asking.is_some() || is_queued);
     if !planned.action.is_active() || (has_not_begun && seen.progress.ended.is_none()) {
-        return untouched(plan, planned);
+        return untouched(plan, planned, is_going_on && !seen.progress.going_back);
     }
     let is_open = matches!(step.state, StepState::Updating | StepState::RollingBack);
     let is_unknown = (is_open && seen.has_ended()) || step.is_too_early();
@@ -182,8 +204,10 @@ fn status(seen: &ShownChange<'_>, at: usize, planned: &Step) -> StepStatus {
             Some(((_, began, _), ended)) => format!("done in {}", age(ended.since(*began))),
             None => "done".to_owned(),
         },
-        (None, StepState::Updating) => activity(planned, step),
-        (None, StepState::Untouched) if seen.progress.ended.is_none() && step.ended.is_none() => "checking".to_owned(),
+        (None, StepState::Updating) => {
+            activity(planned, step, seen.local.and_then(|local| local.furthest.get(at).copied()).unwrap_or_default())
+        }
+        (None, StepState::Untouched) if seen.progress.ended.is_none() && step.ended.is_none() => CHECKING.to_owned(),
         (None, state) => state.word(step.is_refused).replace('-', " "),
     };
     let mut text = if is_open && seen.is_running() { dots(planned, step) } else { Vec::new() };

@@ -32,14 +32,17 @@ const QUOTED_LINES: usize = 4;
 const MOST_TASKS: usize = 8;
 
 impl ChangeView<'_> {
-    /// Adds the lines of a step.
-    pub(super) fn unit(&self, at: usize, step: &StepProgress, lines: &mut Vec<Line<'static>>) {
+    /// Adds what has to be said about the selected step, and returns the live details, which change all the time.
+    pub(super) fn add_selected_step(&self, lines: &mut Vec<Line<'static>>) -> Vec<Line<'static>> {
+        let at = self.screen.selected_step(self.seen).unwrap_or(0);
+        let mut tasks = Vec::new();
+        let Some(step) = self.seen.progress.steps.get(at) else { return tasks };
         let planned = self.unit_of(at);
         let word = self.seen.unusual_state(step);
         let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.comparison_query()?);
         let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == Some(HELD));
         if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
-            self.say(StyleRole::Text, checked, lines);
+            self.say(StyleRole::Text, &format!("Checked: {checked}."), lines);
             step.doubt.iter().for_each(|doubt| self.say(StyleRole::Warning, doubt, lines));
         } else if let Some(watch) = step.watch.filter(|_| step.state == StepState::Updating) {
             self.say(StyleRole::Dim, &RepairWatch::describe(watch), lines);
@@ -70,7 +73,7 @@ impl ChangeView<'_> {
                 lines.push(plain_line(self.model.theme(), self.room, 0, role, &text));
             }
         } else if step.ended.is_none() {
-            self.in_work(at, step, lines);
+            tasks = self.in_work(at, step);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| failed.unit == at) {
             if step.failure.is_some() {
@@ -83,6 +86,7 @@ impl ChangeView<'_> {
                 self.say(role, &format!("log: {}", line.text), lines);
             }
         }
+        tasks
     }
 
     /// Adds the last words and the first suspect, unless another change has followed.
@@ -145,19 +149,21 @@ impl ChangeView<'_> {
         Some(format!("now on {}{update}{}", image_at(service.image()), tasks.unwrap_or_default()))
     }
 
-    /// Adds the live details of the current step: the engine's update status, what it waits for, and its tasks.
-    fn in_work(&self, at: usize, unit: &StepProgress, lines: &mut Vec<Line<'static>>) {
-        if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
-            self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), lines);
-        }
-        // An open question about the step already shows this text above.
+    /// Lists the live details of a step in progress: what it waits for, the engine's update status, and its tasks.
+    fn in_work(&self, at: usize, unit: &StepProgress) -> Vec<Line<'static>> {
+        let mut lines = Vec::new();
+        // An open question or the summary may show this text already.
         if let Some(wait) = &unit.wait
             && self.seen.progress.asking != Some(Question::Stuck { unit: at })
+            && self.awaited().is_none()
         {
-            self.say(StyleRole::Text, &sentence::statement(&clean(&wait.to_string())), lines);
+            self.say(StyleRole::Text, &sentence::statement(&clean(&wait.to_string())), &mut lines);
+        }
+        if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
+            self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), &mut lines);
         }
         if let Some(moved) = self.unit_of(at).and_then(|step| moved_services(step, unit)) {
-            self.say(StyleRole::Text, &moved, lines);
+            self.say(StyleRole::Text, &moved, &mut lines);
         }
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // What ended before the step began has nothing to do with it.
@@ -172,6 +178,7 @@ impl ChangeView<'_> {
                 None => self.task(task, if is_kept { TaskWords { target: "stays", ..marks } } else { marks }),
             });
         }
+        lines
     }
 
     /// Returns what is known of a task whose node is down: the engine keeps the last state that the node reported.

@@ -24,7 +24,7 @@ use pinnace_core::timeline::Health;
 use crate::model::changes;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
 use crate::screens::fleet::rows::service::{is_old, missing, row};
-use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow};
+use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow, is_updating};
 
 /// A group that passes the filter. Its members are read when a row needs them: thousands of groups have not changed since
 /// their rows were built.
@@ -74,12 +74,13 @@ pub(super) struct GroupMember<'a> {
     has_concern: bool,
 }
 
-/// The urgency of a group or service, in display order.
+/// The urgency of a group or service, in display order. An update that goes well is not urgent, so that it moves no row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
     Trouble,
     Unfinished,
-    Updating,
+    /// Its tasks run, but something is wrong, not known, or waits for a decision.
+    Doubtful,
     Healthy,
 }
 
@@ -121,9 +122,10 @@ impl<'a> GroupMember<'a> {
         match self.health.map(|health| health.state) {
             _ if self.has_returned || self.caused != ServiceLoss::None => Urgency::Trouble,
             Some(state) if state.is_trouble() => Urgency::Trouble,
-            _ if self.has_concern => Urgency::Updating,
+            _ if self.has_concern => Urgency::Doubtful,
             Some(HealthState::Ok | HealthState::Finished | HealthState::Stopped) => Urgency::Healthy,
-            _ => Urgency::Updating,
+            Some(state) if is_updating(state) => Urgency::Healthy,
+            _ => Urgency::Doubtful,
         }
     }
 }
@@ -154,7 +156,8 @@ impl<'a> GroupMembers<'a> {
 
     fn summary(&self, view: &FleetRowsInput<'_>, key: &GroupKey) -> GroupSummary {
         let class = self.services.iter().map(GroupMember::urgency).min().unwrap_or(Urgency::Healthy);
-        let class = if view.world.history(key).unfinished().is_some() { class.min(Urgency::Unfinished) } else { class };
+        let has_halted = view.world.history(key).unfinished().is_some_and(|entry| !changes::runs_unattended(entry));
+        let class = if has_halted { class.min(Urgency::Unfinished) } else { class };
         let class = if self.missing.is_empty() { class } else { Urgency::Trouble };
         let caused = self.services.iter().map(|member| member.caused).min().unwrap_or(ServiceLoss::None);
         let loss =
@@ -262,7 +265,7 @@ impl<'a> GroupMembers<'a> {
         if !layout.open {
             return rows;
         }
-        let least = if layout.all { Urgency::Healthy } else { Urgency::Updating };
+        let least = if layout.all { Urgency::Healthy } else { Urgency::Doubtful };
         let mut own = self.service_rows(view, key, least);
         let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.

@@ -29,7 +29,7 @@ pub(super) fn row(
     let caused = ServiceLoss::caused_by(world, &service.id);
     let hosts = if group.kind == GroupKind::Database { world.hosts(service) } else { Vec::new() };
     let marks = badges((world, view.facts), service, view.due(group, pins, service).is_some());
-    let note = note(world, group, service, &summary);
+    let note = note(world, group, service);
     let kind = summary.explanation.as_ref().map(|explanation| explanation.kind);
     let is_told = |badge: &&Badge| match badge {
         Badge::Paused => summary.old_version.is_some(),
@@ -56,15 +56,15 @@ pub(super) fn row(
     }
 }
 
-fn note(world: &World, group: &GroupKey, service: &Service, summary: &Summary) -> Option<RowNote> {
+fn note(world: &World, group: &GroupKey, service: &Service) -> Option<RowNote> {
     if let Some(entry) = world.history(group).unfinished().filter(|_| group.kind == GroupKind::Service) {
-        return Some(RowNote::Unfinished(changes::describe(entry)));
+        let text = changes::describe(entry);
+        return Some(if changes::runs_unattended(entry) { RowNote::Running(text) } else { RowNote::Unfinished(text) });
     }
     if let Some(returned) = returned::of(world, group, service) {
         return Some(RowNote::Returned(Box::new(returned)));
     }
-    let is_explained = summary.old_version.is_some() || summary.explanation.is_some();
-    world.membership(service).filter(|_| !is_explained).map(|member| RowNote::Role(Box::new(member)))
+    world.membership(service).map(|member| RowNote::Role(Box::new(member)))
 }
 
 /// Returns the row of a service that the swarm does not have.

@@ -39,19 +39,24 @@ use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{finding, frame, hint};
 use crate::wrap::width;
 
+const IN_SPEC: &str = " (spec)";
+
 /// Where the rows name what is newer.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NewestPlace {
     Column,
-    /// In the cell of the pin, if that is empty.
-    EmptyPin,
+    /// In the cell of the check, if that is empty. In the cell of the pin, it would look like a pin.
+    EmptyCheck,
 }
 
 pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, title: &Title) {
-    let (panes, widths) = (table.panes(model), widths(model, table));
-    let has_room = Table::has_room_for(&columns(widths, NewestPlace::Column), model);
-    let newest = if has_room { NewestPlace::Column } else { NewestPlace::EmptyPin };
-    let rows = Table::paged(columns(widths, newest), &panes, table.scroll, table.rows.len(), |at| {
+    let (panes, mut widths) = (table.panes(model), widths(model, table));
+    let has_room = Table::has_room_for(&columns(table, widths, NewestPlace::Column), model);
+    let newest = if has_room { NewestPlace::Column } else { NewestPlace::EmptyCheck };
+    if !has_room && !table.is_of_all_groups {
+        widths[2] = widest_pin(model, table);
+    }
+    let rows = Table::paged(columns(table, widths, newest), &panes, table.scroll, table.rows.len(), |at| {
         row(model, table, &table.rows[at], newest)
     });
     frame::view(frame, model, &panes, title, &rows, &pane(model, table));
@@ -85,22 +90,32 @@ fn widths(model: &Model, table: &PinTable) -> [usize; 3] {
     let ClusterState { world, widest, .. } = &model.clusters[table.cluster];
     if table.is_of_all_groups {
         let name = if only_stack(world).is_some() { widest.member } else { widest.label() };
-        return [2 + name + widest.host_of_instance(), widest.tag, widest.tag + "()".len()];
+        return ["[x] ● ".chars().count() + name + widest.host_of_instance(), widest.tag, widest.tag];
     }
     let name = |row: &PinRow| 2 * row.depth + width(&row.name) + if row.host.is_empty() { 0 } else { 1 + widest.node };
     let runs = table.rows.iter().flat_map(|row| running(world, row)).map(|tag| width(&tag)).max().unwrap_or(0);
-    let pin =
-        |row: &PinRow| Some(short_beside(row.own_pin(&table.drafts.get(&row.group)?.doc)?, row.members(world).next()));
-    let pins = table.rows.iter().filter_map(pin).map(|pin| width(&pin)).fold(runs + HEADROOM + "()".len(), usize::max);
+    let pins = widest_pin(model, table).max(runs + HEADROOM);
     [2 + table.rows.iter().map(name).max().unwrap_or(0), runs.max("mixed".len()), pins]
 }
 
-fn columns([name, runs, pin]: [usize; 3], newest: NewestPlace) -> [Column; 6] {
+fn widest_pin(model: &Model, table: &PinTable) -> usize {
+    let world = &model.clusters[table.cluster].world;
+    let pin = |row: &PinRow| {
+        let (text, service) = (table.drafts.get(&row.group)?, row.members(world).next());
+        let own = row.own_pin(&text.doc).map(|pin| width(&short_beside(pin, service)));
+        own.or_else(|| {
+            Some(width(&short_beside(row.own_pin(&text.in_spec(world, &row.group))?, service)) + IN_SPEC.len())
+        })
+    };
+    table.rows.iter().filter_map(pin).max().unwrap_or(0)
+}
+
+fn columns(table: &PinTable, [name, runs, pin]: [usize; 3], newest: NewestPlace) -> [Column; 6] {
     let has_column = newest == NewestPlace::Column;
     [
-        Column::new("  NAME", Fit::Name).sized(name),
+        Column::new(if table.is_of_all_groups { "      NAME" } else { "  NAME" }, Fit::Name).sized(name),
         Column::new("RUNS", Fit::Tag).sized(runs),
-        Column::new(if has_column { "PIN" } else { "PIN (NEWEST)" }, Fit::Tag).sized(pin.max("PIN (NEWEST)".len())),
+        Column::new(if table.is_of_all_groups { "UPDATE" } else { "PIN" }, Fit::Tag).sized(pin.max("new build".len())),
         Column::new("", Fit::Whole).sized(1),
         Column::new("CHECK", if has_column { Fit::Whole } else { Fit::Optional }).sized(CHECK),
         Column::new("NEWEST", Fit::Rest).sized(if has_column { pin } else { 0 }),
@@ -110,7 +125,12 @@ fn columns([name, runs, pin]: [usize; 3], newest: NewestPlace) -> [Column; 6] {
 fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Row {
     let world = &model.clusters[table.cluster].world;
     let worst = row.members(world).map(|service| Status::of(world, service)).min_by_key(|status| status.condition);
-    let mut name = styled(StyleRole::Text, "  ".repeat(row.depth));
+    let is_refresh = table.is_of_all_groups;
+    let mut name = match (is_refresh, table.is_edited(row)) {
+        (false, _) => styled(StyleRole::Text, "  ".repeat(row.depth)),
+        (true, true) => styled(StyleRole::Title, "[x] "),
+        (true, false) => styled(StyleRole::Dim, if table.offer(row).is_some() { "[ ] " } else { "    " }),
+    };
     name.extend(
         ShownStatus::of(world, worst.unwrap_or(HealthState::Missing.into())).before(StyleRole::Text, &row.name),
     );
@@ -127,11 +147,10 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         .into_iter()
         .next()
         .filter(|check| table.is_edited(row) || check.role != StyleRole::Ok);
-    let offer = table.offer(row).filter(|_| newest == NewestPlace::EmptyPin);
+    let offer = table.offer(row);
     let doc = table.drafts.get(&row.group).map(|text| &text.doc);
     let in_spec = table.drafts.get(&row.group).map(|text| text.in_spec(world, &row.group)).unwrap_or_default();
-    // Among the updates, what is newer matters more than the pin in force.
-    let shows_pin = table.is_edited(row) || offer.is_none() || model.focus.screen != KeyContext::Outdated;
+    let shows_pin = table.is_edited(row) || !is_refresh;
     let pin = match doc.and_then(|doc| row.own_pin(doc)).filter(|_| shows_pin) {
         Some(pin) => {
             let role = match &check {
@@ -144,22 +163,21 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         None if table.is_edited(row) => styled(StyleRole::Removed, "unpinned"),
         None if shows_pin && doc.is_some_and(|doc| row.pin(doc).is_some()) => styled(StyleRole::Dim, "inherited"),
         None if shows_pin && let Some(pin) = row.own_pin(&in_spec) => {
-            vec![
-                (StyleRole::Text, short_beside(pin, row.members(world).next())),
-                (StyleRole::Dim, " (spec)".to_owned()),
-            ]
+            vec![(StyleRole::Text, short_beside(pin, row.members(world).next())), (StyleRole::Dim, IN_SPEC.to_owned())]
         }
         None if shows_pin && row.pin(&in_spec).is_some() => styled(StyleRole::Dim, "inherited"),
-        None => offer.map(|offer| styled(StyleRole::Dim, format!("({})", name_of(offer)))).unwrap_or_default(),
+        None => offer.filter(|_| is_refresh).map(|offer| styled(StyleRole::Dim, name_of(offer))).unwrap_or_default(),
     };
     let (sign, brief) = check.map(|check| (styled(check.role, check.sign), styled(check.role, check.brief))).unzip();
     let remark =
         table.outdated(row).and_then(|outdated| table.remark(&outdated.name)).filter(|_| !table.is_edited(row));
     let sign = sign.or(remark.map(|_| styled(StyleRole::Dim, "-")));
     let brief = brief.or(remark.map(|remark| styled(StyleRole::Dim, remark.kind.label())));
+    let newer = offer.filter(|_| newest == NewestPlace::EmptyCheck && !is_refresh);
+    let brief = brief.or(newer.map(|offer| styled(StyleRole::Dim, format!("newer: {}", name_of(offer)))));
     let offers = if newest == NewestPlace::Column { offers(table, row, false) } else { Vec::new() };
     Row {
-        mark: table.is_edited(row).then_some((StyleRole::Accent, symbols::MARK)),
+        mark: (table.is_edited(row) && !is_refresh).then_some((StyleRole::Accent, symbols::MARK)),
         ..Row::new([name, runs, pin, sign.unwrap_or_default(), brief.unwrap_or_default(), offers])
     }
 }

@@ -1,0 +1,143 @@
+//! The labelled rows below the steps of a change: its impact, what it fixes, and how to undo it. Each row has exactly one line,
+//! so that none moves while the change runs.
+
+use pinnace_core::plan::{Impact, Inverse, NodeAction, Plan, PlanKind, Step, TaskImpact};
+use pinnace_core::reference::image_at;
+use pinnace_core::text::name_list::{counted, join_names};
+use pinnace_core::text::sanitize::clean;
+
+use crate::config::StyleRole;
+use crate::layout::Panes;
+use crate::model::Model;
+use crate::model::failures::Failures;
+use crate::widgets::styled_text::{StyledText, styled, text_width};
+use crate::wrap::{cut_error, width};
+
+/// The heading of the table's first column. It is the longest label.
+pub(crate) const CHANGES: &str = "Changes";
+pub(crate) const LABEL_WIDTH: usize = CHANGES.len() + 2;
+/// The most services that a row names.
+pub(crate) const NAMED: usize = 2;
+
+pub(crate) struct PlanSummary {
+    pub impact: StyledText,
+    pub fixes: StyledText,
+    pub undo: StyledText,
+}
+
+impl PlanSummary {
+    pub(crate) const LINES: usize = 3;
+
+    pub(crate) fn rows(&self) -> [(&'static str, &StyledText); Self::LINES] {
+        [("Impact", &self.impact), ("Fixes", &self.fixes), ("Undo", &self.undo)]
+    }
+}
+
+fn room(model: &Model) -> usize {
+    Panes::without_pane(model.body()).room().saturating_sub(LABEL_WIDTH)
+}
+
+/// True if a row has room for the whole text.
+pub(crate) fn fits(model: &Model, text: &StyledText) -> bool {
+    text_width(text) <= room(model)
+}
+
+fn active_steps<'a>(plans: &[&'a Plan]) -> Vec<&'a Step> {
+    plans.iter().flat_map(|plan| plan.active()).map(|(_, step)| step).collect()
+}
+
+fn names<'a>(steps: impl IntoIterator<Item = &'a &'a Step>) -> Vec<String> {
+    steps.into_iter().map(|step| step.short_name()).collect()
+}
+
+/// Describes what the users of the services will notice. `down` names the services that have no running task.
+pub(crate) fn impact(plans: &[&Plan], down: &[String]) -> StyledText {
+    let steps = active_steps(plans);
+    if let [plan] = plans
+        && plan.kind == PlanKind::Nodes
+    {
+        let moves = Some(plan.headline()).filter(|text| !text.is_empty());
+        let mut text = styled(StyleRole::Text, moves.unwrap_or_else(|| "no task moves".to_owned()));
+        let bad = steps.iter().flat_map(|step| step.forecast_lines()).filter(|line| line.is_bad);
+        text.extend(bad.map(|line| (StyleRole::Waiting, clean(&format!("; {}: {}", line.fate, line.tasks)))));
+        return text;
+    }
+
+    let mut sum = TaskImpact::default();
+    for step in &steps {
+        sum.restarts += step.effect.restarts;
+        sum.starts += step.effect.starts;
+        sum.ends += step.effect.ends;
+        sum.may_keep |= step.effect.may_keep;
+    }
+    let moves = Some(sum.moves()).filter(|text| !text.is_empty());
+    let mut text = styled(StyleRole::Text, moves.unwrap_or_else(|| "no task restarts".to_owned()));
+    let outages = names(steps.iter().filter(|step| step.impact() == Some(Impact::Down)));
+    if !outages.is_empty() {
+        text.push((StyleRole::Waiting, format!("; {} will be down meanwhile", join_names(&outages, NAMED))));
+    } else if !down.is_empty() {
+        text.push((StyleRole::Text, format!("; {} down already", with_verb(down, ["is", "are"]))));
+    } else if sum.restarts > 0 && steps.iter().all(|step| step.rolling_note().is_some()) {
+        text.push((StyleRole::Text, " in turns, so some are running at all times".to_owned()));
+    }
+    text
+}
+
+/// Joins names, and adds the singular or the plural of a verb.
+pub(crate) fn with_verb(names: &[String], [singular, plural]: [&str; 2]) -> String {
+    format!("{} {}", join_names(names, NAMED), if names.len() == 1 { singular } else { plural })
+}
+
+/// Names the failing services with a verb such as `is failing`, and quotes the error.
+pub(crate) fn failing(model: &Model, failures: &Failures, verb: [&str; 2]) -> StyledText {
+    if failures.services.is_empty() {
+        return styled(StyleRole::Dim, "no known failure");
+    }
+    let names: Vec<String> = failures.services.iter().map(|service| service.name.clone()).collect();
+    quoting(model, (StyleRole::Text, with_verb(&names, verb)), &failures.error)
+}
+
+/// Adds as much of an error to a text as a row has room for.
+pub(crate) fn quoting(model: &Model, (role, text): (StyleRole, String), error: &str) -> StyledText {
+    if error.is_empty() {
+        return styled(role, text);
+    }
+    let error = cut_error(error, room(model).saturating_sub(width(&text) + width(": ")));
+    vec![(role, text), (StyleRole::Text, format!(": {error}"))]
+}
+
+/// Describes what a rollback would do. `how` begins the sentence, and names the key.
+pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
+    let steps = active_steps(plans);
+    let lost = names(steps.iter().filter(|step| step.has_no_rollback() || step.inverse() == Inverse::Impossible));
+    if !lost.is_empty() {
+        return styled(StyleRole::Waiting, format!("not possible for {}", join_names(&lost, NAMED)));
+    }
+    if steps.iter().all(|step| step.inverse() == Inverse::Needless) {
+        return styled(StyleRole::Dim, "nothing to undo: the image and the settings stay the same");
+    }
+    let effect = match steps[..] {
+        _ if steps.iter().all(|step| step.inverse() == Inverse::Stays) => {
+            return styled(StyleRole::Text, "not possible: what has run or was created stays");
+        }
+        _ if steps.iter().any(|step| step.node_action() == Some(NodeAction::Drain)) => {
+            "ends the drain, but moves no task back".to_owned()
+        }
+        [step] => undo_of_step(step, plans.iter().any(|plan| plan.before.failing.contains(&step.name))),
+        _ => format!("rolls back {}", counted(steps.len(), plans[0].noun())),
+    };
+    [how, styled(StyleRole::Text, format!(" {effect}"))].concat()
+}
+
+fn undo_of_step(step: &Step, is_failing: bool) -> String {
+    let name = step.short_name();
+    let origin = step.difference().filter(|difference| difference.from != difference.to);
+    let effect = match (origin, step.replicas()) {
+        (_, Some(replicas)) => format!("scales {name} back to {}", replicas.from),
+        (Some(origin), _) if step.image().is_some() => format!("returns {name} to {}", origin.from),
+        _ if step.image().is_some() => format!("restores the replaced settings of {name}"),
+        _ => format!("returns {name} to {}", step.values(image_at).from),
+    };
+    let was_failing = step.image().is_some_and(|image| (is_failing || image.fared.failed) && !image.keeps_image());
+    if was_failing { format!("{effect}, which was failing") } else { effect }
+}
