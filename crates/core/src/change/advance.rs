@@ -50,30 +50,16 @@ pub fn replaced_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
     if !is_forward {
         return (0, 0);
     }
-    if planned.node().is_some() {
-        return moved_tasks(planned, step);
-    }
-    let all = planned.effect.restarts + planned.effect.starts;
+    let all = match planned.node() {
+        Some(_) => planned.forecast().iter().filter(|task| task.has_to_move()).count() as u64,
+        None => planned.effect.restarts + planned.effect.starts,
+    };
     let running = step.tasks.iter().filter(|task| task.fresh && task.state == "running").count();
     // Tasks that already ran the image stay, and are not replaced. Of a scaled service only the added tasks are new.
     let stays = if planned.image().is_some() { planned.effect.stays } else { 0 };
     let running = u64::try_from(running).unwrap_or(0).saturating_sub(stays);
     let running = if step.state.is_open() { running } else { all };
     (running.min(all), all)
-}
-
-/// Returns how many of a drained node's tasks run elsewhere, and how many have to. The step lists those that still stop there, and
-/// the new ones that do not run yet.
-fn moved_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
-    let all = planned.forecast().iter().filter(|task| task.has_to_move()).count() as u64;
-    let (missing, stopping): (Vec<_>, Vec<_>) = step.tasks.iter().partition(|task| task.fresh);
-    let is_settling = matches!(step.phases.last(), Some((StepPhase::Settle, _)));
-    let moved = match (!step.state.is_open() || is_settling, step.tasks.is_empty() || !stopping.is_empty()) {
-        (true, _) => all,
-        (false, true) => 0,
-        (false, false) => all.saturating_sub(missing.len() as u64),
-    };
-    (moved, all)
 }
 
 /// Returns the share of a step's work that is done: most of it is the replacement of its tasks.

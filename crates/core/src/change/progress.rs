@@ -191,7 +191,7 @@ impl Progress {
         self.steps.iter().map(|step| step.state).collect()
     }
 
-    pub(crate) fn state(&self, step: usize) -> StepState {
+    pub fn state(&self, step: usize) -> StepState {
         self.steps.get(step).map_or(StepState::Untouched, |step| step.state)
     }
 

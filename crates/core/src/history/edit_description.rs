@@ -47,9 +47,14 @@ pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'
     }
 }
 
+/// Leaves out the label in which `docker stack deploy` repeats the image, unless nothing else has changed.
+pub(crate) fn worth_naming(edits: &[SpecDifference]) -> impl Iterator<Item = &SpecDifference> {
+    edits.iter().filter(move |edit| edits.len() == 1 || !edit.is_stack_image_label())
+}
+
 /// Describes edits in one line, the number of replicas first.
 pub(crate) fn describe_edits(edits: &[SpecDifference]) -> String {
-    let (replicas, others): (Vec<_>, Vec<_>) = edits.iter().partition(|edit| edit.path == REPLICAS);
+    let (replicas, others): (Vec<_>, Vec<_>) = worth_naming(edits).partition(|edit| edit.path == REPLICAS);
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }
 
@@ -143,6 +148,7 @@ mod tests {
             (vec![part(env, &["A", "B"])], "edited", "environment (A, B)"),
             (vec![part(env, &["A", "B", "C", "D", "E"])], "edited", "environment (A, B, C, and 2 more)"),
             (vec![part("/Labels", &["a"]), replicas(1, 2)], "edited", "1 replica → 2 replicas; labels (a)"),
+            (vec![part("/Labels", &["com.docker.stack.image"]), replicas(1, 2)], "edited", "1 replica → 2 replicas"),
             (vec![part("/TaskTemplate/ContainerSpec/Sysctls", &[])], "edited", "Sysctls"),
         ] {
             assert_eq!((action_word(ServiceAction::Edited, &edits), describe_edits(&edits).as_str()), (word, said));

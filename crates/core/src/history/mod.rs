@@ -16,7 +16,7 @@ pub(crate) use divergence::pins_in_force::pinned_by;
 pub use divergence::{drift, returned};
 pub(crate) use edit_description::describe_edits;
 pub use edit_description::field_word;
-pub(crate) use edit_description::{edit_word, part_with_values, part_words};
+pub(crate) use edit_description::{edit_word, part_with_values, part_words, worth_naming};
 pub use events::entries::{HistoryEntry, history_entries, incident_entries, since};
 pub use events::episodes::{Episode, episodes};
 pub(crate) use events::external_event_detection::{EventSearch, search_events};

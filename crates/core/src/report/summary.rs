@@ -8,7 +8,7 @@ use crate::diagnosis::cause::{Symptom, blame, causes};
 use crate::diagnosis::concerns::{self, ConcernKind};
 use crate::diagnosis::log_facts::describe_recovery;
 use crate::diagnosis::{Attribution, Diagnosis, DiagnosisSuspect, ServiceReport, SuspectKind};
-use crate::history::edit_word;
+use crate::history::{edit_word, worth_naming};
 use crate::image::registry::{Fact, Facts};
 use crate::reference::{apart, same};
 use crate::swarm::{GroupKey, HealthState, NodeState, Service, Task};
@@ -301,7 +301,8 @@ impl LastChange {
         if service.previous.as_ref().is_some_and(|previous| previous.image != service.image()) {
             parts.push("image");
         }
-        for edit in &service.previous_differs {
+        let has_image = !parts.is_empty();
+        for edit in worth_naming(&service.previous_differs).filter(|edit| !(has_image && edit.is_stack_image_label())) {
             match edit.names.as_slice() {
                 [] => parts.push(edit_word(edit)),
                 names => parts.extend(names.iter().map(String::as_str)),

@@ -160,10 +160,10 @@ impl<'a> NodeObservation<'a> {
             let of_slot = self.moved.iter().filter(|task| {
                 task.service == forecast.service_id && task.slot == forecast.slot && task.id != forecast.task
             });
-            // What other labels evicted earlier says nothing about these.
+            // A task that ended before the node was changed says nothing about this step.
             let of_slot = of_slot.filter(|task| {
                 let is_meant = task.node.as_ref().is_none_or(|id| is_destination(forecast, *id == self.node.id));
-                self.is_drain() || (is_meant && (!task.state.is_over() || task.since >= self.node.written))
+                (self.is_drain() || is_meant) && (!task.state.is_over() || task.since >= self.node.written)
             });
             (
                 forecast,
@@ -185,10 +185,11 @@ impl<'a> NodeObservation<'a> {
 
     /// Returns the ids of the successors that run.
     pub fn up(&self) -> Vec<&'a str> {
-        let successor = |forecast: &TaskForecast| {
-            let mut running = self.arrived(forecast);
-            running.find(|task| task.slot == forecast.slot).map(|task| task.id.as_str())
-        };
+        self.running_successors().into_iter().map(|task| task.id.as_str()).collect()
+    }
+
+    fn running_successors(&self) -> Vec<&'a Task> {
+        let successor = |forecast: &TaskForecast| self.arrived(forecast).find(|task| task.slot == forecast.slot);
         self.expected().filter_map(successor).collect()
     }
 
@@ -229,9 +230,10 @@ impl<'a> NodeObservation<'a> {
         format!("no task of the swarm is left on it{but}; {OUTSIDE}")
     }
 
-    /// Returns the tasks to show: those that still stop on the node, then the successors that do not run yet.
+    /// Returns the tasks to show: those that still stop on the node, then their successors, with the running ones last.
     pub fn lines(&self) -> Vec<TaskLine> {
-        let successors = self.missing().into_iter().filter_map(|(_, successor)| successor);
+        let awaited = self.missing().into_iter().filter_map(|(_, successor)| successor);
+        let successors = awaited.chain(self.running_successors());
         let tasks = self.leaving().into_iter().map(|task| (task, false)).chain(successors.map(|task| (task, true)));
         let line = |(task, fresh): (&'a Task, bool)| TaskLine {
             id: task.id.clone(),
@@ -254,6 +256,8 @@ mod tests {
     use super::*;
     use crate::plan::Step;
     use crate::sample;
+
+    const BEFORE_THE_DRAIN: &str = "an error from before the drain";
 
     /// A task in the state that a case describes: service, slot, node, state, desired state, error.
     type Given = (&'static str, u64, &'static str, TaskState, TaskState, &'static str);
@@ -289,14 +293,15 @@ mod tests {
             .into();
         let task = |(service, slot, node, state, desired, error): &Given| {
             let service = &services[format!("{service}-id").as_str()];
-            let mut task = sample::task(&format!("{}-{slot}-{node}", service.name), service, node, state.clone(), 5);
+            let age = if *error == BEFORE_THE_DRAIN { 840 } else { 5 };
+            let mut task = sample::task(&format!("{}-{slot}-{node}", service.name), service, node, state.clone(), age);
             (task.slot, task.desired, task.error) = (Some(*slot), desired.clone(), (*error).into());
             task.node = task.node.filter(|_| !node.is_empty());
             task
         };
         let (on_it, moved): (Vec<Task>, Vec<Task>) =
             tasks.iter().map(task).partition(|task| task.node.as_deref() == Some("a-id"));
-        let node = sample::node("a");
+        let node = Node { written: Some(sample::NOW.before(std::time::Duration::from_secs(60))), ..sample::node("a") };
         let unit = unit(after);
         let (spot, direction) = (EditedFieldsState::Target, Direction::Forward);
         let names = BTreeMap::new();
@@ -360,7 +365,7 @@ mod tests {
             (with(&[("pg", 1, "a", Pending, Shutdown, "1 node not available for new tasks")]), None),
             (with(&[("pg", 1, "a", Running, Shutdown, "")]), Some(("1 task still stops on it: pg, within 10s", false))),
             (
-                vec![both[0].clone(), both[2].clone()],
+                vec![both[0].clone(), both[2].clone(), ("api", 2, "b", Failed, Shutdown, BEFORE_THE_DRAIN)],
                 Some((
                     "the node is empty; 2 of 3 moved tasks run; api: its replacement has not been created yet",
                     false,

@@ -68,6 +68,11 @@ impl SpecDifference {
         Self { path: path.to_owned(), ..Self::default() }
     }
 
+    /// True if only the label differs in which `docker stack deploy` repeats the image.
+    pub(crate) fn is_stack_image_label(&self) -> bool {
+        self.path == "/Labels" && self.names == [super::STACK_IMAGE]
+    }
+
     pub fn is_in_template(&self) -> bool {
         self.path.starts_with("/TaskTemplate/")
     }

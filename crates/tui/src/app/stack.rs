@@ -150,7 +150,10 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
         Destination::Releases { cluster, group } => OpenScreen::Releases(ReleasesState::new(cluster, group)),
         Destination::Activity { cluster, group } => OpenScreen::Activity(ActivityState::new(cluster, group)),
         Destination::Usage(cluster) => OpenScreen::Usage(Box::new(UsageState::new(model, cluster))),
-        Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(cluster))),
+        Destination::Outdated(cluster) => {
+            model.clusters[cluster].renew_old_tags(|_| true, model.now);
+            OpenScreen::Outdated(Box::new(OutdatedState::new(cluster)))
+        }
         Destination::Image(image) => {
             let selection = state.selection();
             let (cluster, rules) = (selection.cluster, selection.rules(&state.model.clusters[selection.cluster].world));

@@ -35,7 +35,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             Action::AllClusters, Action::FlatList, Action::ToggleFold,
         ]),
         ("SHARE", &[Action::Report, Action::Copy, Action::CopyFix, Action::SavePlan, Action::SaveLog]),
-        ("MOVE", &[Action::NextPane, Action::Cluster, Action::Top, Action::Bottom, Action::Back]),
+        ("MOVE", &[Action::NextPane, Action::ToggleNodes, Action::Cluster, Action::Top, Action::Bottom, Action::Back]),
         ("CONSOLE", &[Action::Palette, Action::Login, Action::ThemePicker, Action::Quit]),
     ]
 };

@@ -221,16 +221,9 @@ impl ClusterState {
         self
     }
 
-    /// Drops a repository's tags that failed to load or are old, so that they are looked up again.
-    pub(crate) fn renew_old_tags(&mut self, repository: &str, now: Time) {
-        let is_old = match self.facts.tags(repository) {
-            Fact::Known { at, .. } => now.since(*at) >= OLD_TAGS,
-            Fact::Failed { .. } => true,
-            Fact::Unknown | Fact::Pending => false,
-        };
-        if is_old {
-            self.facts.renew(&FactQuery::Tags(repository.to_owned()));
-        }
+    /// Drops the tag lists and tag digests that are old or failed to load, so that the screen being opened reads them again.
+    pub(crate) fn renew_old_tags(&mut self, is_wanted: impl Fn(&FactQuery) -> bool, now: Time) {
+        self.facts.renew_tags_from_before(now.before(OLD_TAGS), is_wanted);
     }
 
     fn at_work_in(&self, group: &GroupKey) -> Option<&LocalChange> {

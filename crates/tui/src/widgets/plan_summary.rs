@@ -106,6 +106,11 @@ pub(crate) fn quoting(model: &Model, (role, text): (StyleRole, String), error: &
     vec![(role, text), (StyleRole::Text, format!(": {error}"))]
 }
 
+/// True if the plans leave every image and setting as it is.
+pub(crate) fn has_nothing_to_undo(plans: &[&Plan]) -> bool {
+    active_steps(plans).iter().all(|step| step.inverse() == Inverse::Needless)
+}
+
 /// Describes what a rollback would do. `how` begins the sentence, and names the key.
 pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
     let steps = active_steps(plans);
@@ -113,7 +118,7 @@ pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
     if !lost.is_empty() {
         return styled(StyleRole::Waiting, format!("not possible for {}", join_names(&lost, NAMED)));
     }
-    if steps.iter().all(|step| step.inverse() == Inverse::Needless) {
+    if has_nothing_to_undo(plans) {
         return styled(StyleRole::Dim, "nothing to undo: the image and the settings stay the same");
     }
     let effect = match steps[..] {

@@ -79,6 +79,18 @@ async fn each_way_to_pin_is_applied_and_rolled_back() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_result_of_clearing_a_pin_says_so() {
+    let operator = stack().at("node-1");
+    operator.run(&["apply", "s", &format!("--pin=api={HUB}/app:2.9.0"), "--ack"]).await.exit(0);
+    let mut desk = open(&operator).await;
+    desk.press("x P");
+    desk.wait("the plan", 10, |text| text.contains("preview")).await;
+    desk.idle(1).await;
+    desk.press("a");
+    desk.wait("the result", 60, |text| text.contains("Done. The pins are saved, and no task restarted.")).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_typo_and_a_wrong_platform_show_in_their_rows() {
     let operator = stack().at("node-1");
     let mut desk = open(&operator).await;

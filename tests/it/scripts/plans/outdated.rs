@@ -111,6 +111,22 @@ async fn marked_rows_become_updates() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_refresh_screen_finds_a_tag_that_was_pushed_since_it_was_last_open() {
+    let swarm = shop();
+    let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
+    desk.wait("the footer", 10, |text| text.contains("u refresh")).await;
+    desk.press("u");
+    desk.wait("the rows", 30, |text| text.contains("[1.6.2]")).await;
+    desk.press("esc");
+
+    let source = swarm_sim::reference(&format!("{HUB}/api:1.7.0")).unwrap();
+    swarm.sim.with(|world| world.registries.get_mut(HUB).unwrap().tag("1.6.9", &source, None)).unwrap();
+    desk.idle(20).await;
+    desk.press("u");
+    desk.wait("the new tag", 30, |text| text.contains("[1.6.9]")).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn what_runs_and_what_ran_is_kept() {
     let swarm = shop();
     let operator = swarm.at("node-1");

@@ -202,8 +202,8 @@ impl NewTasks<'_> {
     fn add_requests(&self, effect: &mut ServiceEffect) {
         let Self { look, log, .. } = *self;
         let requests = self.sum.visits(Period::since(look.now.before(SPAN)));
-        let answered =
-            format!("its new tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
+        // The count includes the tasks that a drain has left in place.
+        let answered = format!("its tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
         if requests.failed > 0 && why_failures_pass(log).is_none() {
             let is_older =
                 log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);

@@ -11,8 +11,7 @@ use crate::journal::{
 use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step, StepState};
 use crate::reference::same;
 use crate::swarm::{
-    ChangeId, DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, STACK_IMAGE, Service, ServiceId, SpecDifference,
-    member_of,
+    ChangeId, DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, Service, ServiceId, SpecDifference, member_of,
 };
 use crate::time::Time;
 use crate::timeline::limits::WRITE_TOLERANCE;
@@ -116,8 +115,7 @@ impl<'a> ServiceUpdate<'a> {
             ),
             UpdateEdit::Image { from, .. } => {
                 // A stack deploy also writes the image into a label.
-                let is_else = |part: &&SpecDifference| part.path != "/Labels" || part.names != [STACK_IMAGE];
-                let edits = service.previous_differs.iter().filter(is_else).cloned();
+                let edits = service.previous_differs.iter().filter(|part| !part.is_stack_image_label()).cloned();
                 let edits = edits.chain(service.is_forced().then(|| SpecDifference::of(FORCE))).collect();
                 let from = from.to_owned();
                 let what =

@@ -339,6 +339,20 @@ impl Facts {
         });
     }
 
+    /// Lets the wanted tag lists and tag digests be read again, if they failed or were read by this time.
+    pub fn renew_tags_from_before(&mut self, limit: Time, is_wanted: impl Fn(&FactQuery) -> bool) {
+        self.entries.retain(|query, entry| {
+            let is_old = match &entry.answer {
+                Some(
+                    FactUpdate::Tags(_, Fact::Known { at, .. }) | FactUpdate::Digest(_, Fact::Known { at, .. }, _),
+                ) => *at <= limit,
+                Some(FactUpdate::Tags(_, Fact::Failed { .. }) | FactUpdate::Digest(_, Fact::Failed { .. }, _)) => true,
+                _ => false,
+            };
+            !(is_old && is_wanted(query))
+        });
+    }
+
     /// Removes the answers about secrets, configs and the engine's images, which may have been removed since.
     pub fn forget_secrets(&mut self) {
         self.entries.retain(|query, entry| entry.answer.is_none() || query.expiry() != Expiry::AtNextPlan);

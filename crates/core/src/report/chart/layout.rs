@@ -49,7 +49,12 @@ impl Chart {
         let ended = self.events.iter().rfind(|event| event.kind == ChartEventKind::Recovery);
         let subject =
             format!("{} {}", counted(failing.len(), "service"), if failing.len() == 1 { "has" } else { "have" });
+        let changing = self.services.iter().filter(|row| row.is_changing).count();
         match (failing.len(), began, ended) {
+            (0, ..) if changing > 0 => {
+                let verb = if changing == 1 { "is" } else { "are" };
+                (LineTone::Plain, format!("{} {verb} being updated", counted(changing, "service")))
+            }
             (0, _, None) => (LineTone::Good, "no service is in trouble".to_owned()),
             (0, _, Some(ended)) => {
                 let (at, ago) = (minute(ended.at, offset), span(self.until.since(ended.at)));
@@ -367,6 +372,7 @@ mod tests {
             is_cut: false,
             slices: vec![slice; SLICES as usize],
             is_up: true,
+            is_changing: false,
         };
         let (from, until) = (Time(0), Time(0).after(SLICE * SLICES));
         let (stack, slice_seconds) = ("shop".to_owned(), SLICE.as_secs());

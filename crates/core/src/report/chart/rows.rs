@@ -30,6 +30,9 @@ pub struct ChartRow {
     /// Set if its tasks run as they should, whatever they log.
     #[serde(skip)]
     pub(super) is_up: bool,
+    /// Set while its tasks are being replaced.
+    #[serde(skip)]
+    pub(super) is_changing: bool,
 }
 
 /// What a service logged in one slice of time. Health checks are left out.
@@ -121,6 +124,7 @@ impl ChartRow {
             is_cut: log.is_some_and(|log| log.is_cut),
             slices: slices(from).enumerate().map(slice).collect(),
             is_up: world.state(&service.id) == HealthState::Ok,
+            is_changing: status.condition == Condition::Changing,
         }
     }
 }

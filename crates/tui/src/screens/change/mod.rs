@@ -41,6 +41,7 @@ use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDial
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::change_page::charted_group;
+use crate::widgets::plan_summary::has_nothing_to_undo;
 use crate::widgets::step_table::StepPlace;
 use crate::widgets::{hint, step_table};
 
@@ -439,11 +440,13 @@ impl Screen for ChangeScreenState {
     }
 
     fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {
+        let is_over_with_nothing_to_undo = shown(model, self)
+            .is_some_and(|seen| seen.has_ended() && seen.plan.is_some_and(|plan| has_nothing_to_undo(&[plan])));
         let keys = [
             (Action::Redeploy, self.uneven(model).is_some()),
             (Action::Stop, shown(model, self).is_some_and(|seen| seen.has_brake())),
             (Action::ContinuePastFailure, self.offers(model, OperatorCommand::Continue)),
-            (Action::Rollback, self.offers(model, OperatorCommand::RollBack)),
+            (Action::Rollback, self.offers(model, OperatorCommand::RollBack) && !is_over_with_nothing_to_undo),
             (Action::ResumeKeep, self.offers(model, OperatorCommand::KeepAsIs)),
             (Action::MakePermanent, shown(model, self).is_none_or(|seen| seen.may_go_into_spec())),
             (Action::Logs, true),

@@ -95,7 +95,8 @@ impl ChooserState {
         let PinTarget { cluster, group, key } = &request.target;
         let state = &mut model.clusters[*cluster];
         if let Some(repository) = CoveredServices::new(state, &request.target).repository() {
-            state.renew_old_tags(&repository, model.now);
+            let list = FactQuery::Tags(repository);
+            state.renew_old_tags(|query| *query == list, model.now);
         }
         let (mut text, typed) = match &request.purpose {
             ImagePurpose::Pin { draft, typed, .. } => (draft.clone(), typed.as_str()),

@@ -298,7 +298,7 @@ impl Screen for OutdatedState {
     }
 
     fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
-        vec![Action::Open, Action::Mark, Action::MarkAll, Action::Edit, Action::Inspect]
+        vec![Action::Open, Action::Mark, Action::MarkAll, Action::Edit, Action::Inspect, Action::Refresh]
     }
 
     fn object(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {

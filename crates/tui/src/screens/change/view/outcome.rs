@@ -102,7 +102,7 @@ impl<'a> ChangeView<'a> {
         for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
             self.edited_since(*at, lines);
         }
-        self.sentence(&self.down_on_active_nodes(), ("is not running yet", "are not running yet"), lines);
+        self.sentence(&self.down_on_active_nodes(), ("has no running task yet", "have no running task yet"), lines);
         if let Some(uneven) = self.screen.uneven(self.model) {
             self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
         }

@@ -100,7 +100,7 @@ impl ChangeView<'_> {
         format!("{done} of {} done", counted(all, self.noun()))
     }
 
-    /// Counts the tasks that a successful change has replaced, as a sentence that follows its headline.
+    /// Says what a successful change has done, as a sentence that follows its headline.
     fn done_work(&self) -> StyledText {
         let progress = &self.seen.progress;
         let is_success = matches!(progress.ended, Some((ChangeState::Done, _)))
@@ -108,6 +108,12 @@ impl ChangeView<'_> {
             && progress.broken_service().is_none()
             && progress.unrepaired_service().is_none();
         let steps = || self.screen.plans(self.seen).into_iter().flat_map(Plan::active).map(|(_, step)| step);
+        if is_success
+            && steps().next().is_none()
+            && self.seen.plan.is_some_and(|plan| plan.pins_after != plan.pins_before)
+        {
+            return styled(StyleRole::Text, " The pins are saved, and no task restarted.");
+        }
         let is_certain = self.screen.batch.is_empty() && steps().all(|step| !step.effect.may_keep);
         let restarts = usize::try_from(steps().map(|step| step.effect.restarts).sum::<u64>()).unwrap_or(usize::MAX);
         if !is_success || !is_certain || restarts == 0 || steps().any(|step| step.image().is_none() || step.is_job()) {
@@ -184,7 +190,10 @@ impl ChangeView<'_> {
         let Some(plan) = self.seen.plan else { return Vec::new() };
         let key = (StyleRole::Key, self.model.key(KeyContext::Change, Action::Rollback));
         let progress = &self.seen.progress;
-        if progress.going_back && progress.ended.is_none() {
+        let is_rolling_back = |at: usize| progress.state(at) == StepState::RollingBack;
+        let is_only_rolling_back = plan.active().any(|(at, _)| is_rolling_back(at))
+            && plan.active().all(|(at, _)| is_rolling_back(at) || !progress.carries(at));
+        if (progress.going_back || is_only_rolling_back) && progress.ended.is_none() {
             return styled(StyleRole::Text, "the change is being rolled back");
         }
         match self.screen.resolve(self.model, &self.screen.selection(self.model), Action::Rollback) {

@@ -1,15 +1,13 @@
 //! The selected step of a change in the pane: what it waits for, its tasks, and why it failed.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::change::{Question, StepProgress, TaskLine, replaced_tasks};
+use pinnace_core::change::{Question, StepProgress, TaskLine};
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::plan::{Step, StepState, TaskWords};
 use pinnace_core::reference::image_at;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::swarm::logs::LogOrigin;
-use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
@@ -162,9 +160,6 @@ impl ChangeView<'_> {
         if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
             self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), &mut lines);
         }
-        if let Some(moved) = self.unit_of(at).and_then(|step| moved_services(step, unit)) {
-            self.say(StyleRole::Text, &moved, &mut lines);
-        }
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // What ended before the step began has nothing to do with it.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
@@ -213,14 +208,6 @@ impl ChangeView<'_> {
         let since = since.unwrap_or_default();
         pen.put(StyleRole::Dim, &right(&since, 8)).gap(2).put(StyleRole::Failing, &clean(&task.error)).line()
     }
-}
-
-/// Names the services whose tasks have left a node and run elsewhere. The step lists only the tasks that it still waits for.
-fn moved_services(planned: &Step, step: &StepProgress) -> Option<String> {
-    let moving = planned.forecast().iter().filter(|task| task.has_to_move()).map(|task| task.service.as_str());
-    let moved: BTreeSet<&str> = moving.filter(|name| step.tasks.iter().all(|task| task.service != *name)).collect();
-    let has_moved = replaced_tasks(planned, step).0 > 0 && !moved.is_empty();
-    has_moved.then(|| clean(&format!("Moved: {}", join_names(&Vec::from_iter(moved), MOST_TASKS))))
 }
 
 /// The most that the clocks of a manager and of this machine are expected to differ.
