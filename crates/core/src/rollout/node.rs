@@ -336,6 +336,16 @@ mod tests {
     }
 
     #[test]
+    fn a_moved_task_is_listed_while_another_still_stops() {
+        use TaskState::{Running, Shutdown};
+        let tasks = [("api", 1, "b", Running, Running, ""), ("api", 2, "a", Running, Shutdown, "")];
+        let listed = observed("drain", &tasks, |look| {
+            Vec::from_iter(look.lines().into_iter().map(|line| (line.id, line.fresh)))
+        });
+        assert_eq!(listed, [("api-2-a".into(), false), ("api-1-b".into(), true)]);
+    }
+
+    #[test]
     fn a_drain_is_over_when_all_that_moves_runs_elsewhere() {
         use TaskState::{Complete, Failed, Pending, Rejected, Running, Shutdown};
         let both = [

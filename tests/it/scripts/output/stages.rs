@@ -80,18 +80,6 @@ async fn no_row_and_no_share_of_a_refresh_goes_backwards_and_reminders_come_last
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_drain_counts_each_moved_task_while_others_still_stop() {
-    let (_swarm, operator) = demo();
-    let mut desk = arrive(&operator, (100, 30)).await;
-    open(&mut desk, "tab down o enter").await;
-    let frames = apply(&mut desk, " done ╮").await;
-    let moved = |frame: &String| frame.split_once("/7 ")?.0.rsplit(' ').next()?.parse::<usize>().ok();
-    assert!(frames.iter().filter_map(moved).is_sorted(), "{frames:#?}");
-    let is_midway = |frame: &&String| frame.contains("│ stops ") && moved(frame) > Some(0);
-    assert!(frames.iter().any(|frame| is_midway(&frame)), "{frames:#?}");
-}
-
-#[tokio::test(start_paused = true)]
 async fn the_summary_the_chart_and_the_footer_agree() {
     let (_swarm, operator) = demo();
     let mut desk = arrive(&operator, (100, 30)).await;

@@ -297,9 +297,9 @@ fn an_activated_node_names_the_services_that_are_still_down() {
     scenario::event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
     scenario::event(&mut state, ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() });
     let shown = lines_of(&state).join("\n");
-    assert!(shown.contains("Done.") && shown.contains("pg-n1, pg-n2 are not running yet."), "{shown}");
+    assert!(shown.contains("Done.") && shown.contains("pg-n1, pg-n2 have no running task yet."), "{shown}");
     let seen = swarm(["pg-n1", "pg-n2", "pg-n3"].map(|name| bound(name).up("wrk-3", 1)).into());
     scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let shown = lines_of(&state).join("\n");
-    assert!(shown.contains("Done.") && !shown.contains("not running yet"), "{shown}");
+    assert!(shown.contains("Done.") && !shown.contains("no running task yet"), "{shown}");
 }
