@@ -26,9 +26,9 @@ pub use top::TopArgs;
 use super::{help, spellings};
 use crate::out::{Out, Stream};
 
-/// Terminal console for Docker Swarm: see what is wrong and why, roll back, and deploy with a preview
+/// Docker Swarm console: see what broke, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
-#[command(version = env!("PINNACE_VERSION"), about, after_help = help::ALL)]
+#[command(version = env!("PINNACE_VERSION"), about)]
 pub struct Args {
     #[command(flatten)]
     pub common: CommonArgs,
@@ -129,15 +129,24 @@ fn real_file(text: &str) -> Result<PathBuf, &'static str> {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
-    /// Pin a service, or a node of a database, to an image; without MEMBER, or with `.`, the whole database, a stack's cluster or the single service; can be repeated
+    /// Pin a service to an image; can be repeated
+    ///
+    /// MEMBER is a service or a db node. Without MEMBER, or with `.`, the pin applies to the target itself: a service, a whole database, or the database cluster of a stack.
     #[arg(long = "pin", value_name = "[MEMBER=]REF", value_parser = not_blank)]
     pub pin: Vec<String>,
-    /// Clear the pin of a service; `.` clears the group's own pin; can be repeated
+    /// Clear the pin of a service; can be repeated
+    ///
+    /// `.` clears the pin of the target itself.
     #[arg(long = "unpin", value_name = "MEMBER", value_parser = not_blank)]
     pub unpin: Vec<String>,
-    /// Replace the group's pin document with this file; the spec of a pgEdge database (JSON) is converted; `-` is standard input
-    #[arg(long = "pins", value_name = "FILE", conflicts_with_all = ["pin", "unpin"])]
+    /// Replace all pins with those of this file
+    ///
+    /// The spec of a pgEdge database (JSON) is converted to pins. `-` is standard input.
+    #[arg(long = "pins", value_name = "FILE", conflicts_with_all = ["pin", "unpin"], hide_short_help = true)]
     pub pins: Option<PathBuf>,
+    /// The `--image` of `update`, which pins the command's own target.
+    #[arg(skip)]
+    pub own_image: Option<String>,
 }
 
 /// What `plan` and `apply` change.
@@ -146,22 +155,32 @@ pub struct PinEditArgs {
 pub struct PinArgs {
     #[command(flatten)]
     pub edit: PinEditArgs,
-    /// Resolve drift: update the services to their pins, or accept what they run, even if it was rolled back
+    /// Resolve differences between pins and running images
+    ///
+    /// Either update the services to their pins, or accept what they run, even if that was rolled back.
     #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
     #[arg(conflicts_with_all = ["pin", "unpin", "pins"])]
     pub drift: Option<DriftChoice>,
-    /// Pin the newest image of each service up to this level, unless it changes a database's data
+    /// Pin the newest images, up to this level
+    ///
+    /// Updates that would convert a database's data are skipped.
     #[arg(long, value_enum, value_name = "LEVEL", conflicts_with_all = ["pin", "unpin", "pins", "drift"])]
     pub update: Option<UpdateLevel>,
-    /// Leave this service out of the update; can be repeated
-    #[arg(long, value_name = "SERVICE", requires = "update", value_delimiter = ',')]
+    /// Skip this service in `--update`; can be repeated
+    #[arg(long, value_name = "SERVICE", requires = "update", value_delimiter = ',', hide_short_help = true)]
     #[arg(conflicts_with_all = ["pin", "unpin", "pins", "drift"])]
     pub skip: Vec<String>,
 }
 
 impl PinArgs {
+    /// Returns the edit that `update --image` stands for.
+    pub fn of_image(image: String) -> Self {
+        let edit = PinEditArgs { own_image: Some(image), ..PinEditArgs::default() };
+        Self { edit, drift: None, update: None, skip: Vec::new() }
+    }
+
     pub fn is_some(&self) -> bool {
-        let PinEditArgs { pin, unpin, pins } = &self.edit;
+        let PinEditArgs { pin, unpin, pins, .. } = &self.edit;
         !pin.is_empty() || !unpin.is_empty() || pins.is_some() || self.drift.is_some() || self.update.is_some()
     }
 }
@@ -169,9 +188,11 @@ impl PinArgs {
 /// The arguments of `outdated` and `keep`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct SurveyArgs {
-    /// Only this group or service
+    /// Limit the output to this stack, database or service
     pub group: Option<String>,
-    /// Also make the requests that Docker Hub counts as pulls, for build times and base images, or the images of each index
+    /// Also read build times, base images and the images of each index
+    ///
+    /// Docker Hub counts these requests as pulls.
     #[arg(long)]
     pub details: bool,
     /// Print JSON
@@ -190,25 +211,29 @@ pub struct PlanArgs {
     /// Keep the credentials stored in the services, even if a service moves to another registry
     #[arg(long)]
     pub keep_credentials: bool,
-    /// Start new tasks before old ones stop, where no writable mount and no host port forbids it; this changes the services' update policy permanently
+    /// Start new tasks before old ones stop
+    ///
+    /// Services with a writable mount or a host port are exempt. This changes the update policy of the services permanently.
     #[arg(long)]
     pub start_first: bool,
-    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently, except with `rollback --release`. A rollback stops first in other services too
+    /// Stop old tasks before new ones start
+    ///
+    /// This applies to start-first services with a writable mount or a host port, and changes their update policy permanently, except with `rollback --release`. In a rollback, it applies to the other services too.
     #[arg(long, conflicts_with = "start_first")]
     pub stop_first: bool,
-    /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
+    /// Override an error that pinnace inferred from a name, or accept a risk to a database; the history records the override
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name))]
     pub allow: Vec<String>,
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
-    /// How to update a pgEdge database; pins survive the control plane's updates only if they go through it
+    /// How to update a pgEdge database; the control plane's own updates keep only the pins that were applied through it
     #[arg(long, value_enum, value_name = "WHO")]
     pub via: Option<ViaArg>,
-    /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not return
+    /// Complete spec of the pgEdge database (JSON), with the secrets and limits that the control plane does not return
     #[arg(long, value_name = "FILE", value_parser = real_file)]
     pub spec: Option<PathBuf>,
-    /// Update independent services together; members of a database still go one at a time
+    /// Update independent services together; the members of a database are still updated one at a time
     #[arg(long, conflicts_with = "order")]
     pub parallel: bool,
     #[command(flatten)]
@@ -270,22 +295,30 @@ impl ColorArg {
 #[command(next_help_heading = "Rollback")]
 #[expect(clippy::struct_excessive_bools, reason = "one for each flag")]
 pub struct RollbackArgs {
-    /// Restore only the image, even for a failing service; the plan says what stays
+    /// Restore only the image, and keep the settings
+    ///
+    /// The plan lists the settings that stay.
     #[arg(long, conflicts_with_all = ["with", "without"])]
     pub image_only: bool,
-    /// Also restore these parts, by their names in the plan: `environment.DB_URL`, `secrets`, `all`; `SERVICE:PART` in one service
-    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank)]
+    /// Also restore these parts of the spec
+    ///
+    /// Use the names in the plan, such as `environment.DB_URL`, `secrets` or `all`. Write `SERVICE:PART` for a single service.
+    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank, hide_short_help = true)]
     pub with: Vec<String>,
-    /// Leave these parts as they are now, even if `--with` names them
-    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank)]
+    /// Keep these parts of the spec as they are now, even if `--with` names them
+    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank, hide_short_help = true)]
     pub without: Vec<String>,
-    /// Replace all bad tasks of a service together, whatever its rollback policy says; never those of a database
+    /// Replace all bad tasks at once, except in databases
+    ///
+    /// This overrides the service's rollback policy.
     #[arg(long)]
     pub all_at_once: bool,
-    /// Also roll back the healthy services of the group that were deployed with the failing ones
+    /// Also roll back the healthy services of the deploy
     #[arg(long, conflicts_with = "to")]
     pub whole_deploy: bool,
-    /// Undo all of the last deploy of a healthy service or stack: also variables, ports and labels
+    /// Undo the last deploy, even if it is healthy
+    ///
+    /// This also restores environment variables, ports and labels.
     #[arg(long, conflicts_with_all = ["to", "image_only", "release", "prune"])]
     pub last_deploy: bool,
 }
@@ -325,7 +358,7 @@ pub enum OnFailureArg {
     /// Update the other services
     #[value(alias = "go-on")]
     Continue,
-    /// With `--update`: roll back the failed update alone, and go on, as `pinnace refresh` does
+    /// With `--update`: roll back only the failed update, and continue, as `pinnace refresh` does
     Alone,
 }
 
@@ -340,13 +373,13 @@ fn usual_reaction() -> impl TypedValueParser<Value = OnFailureArg> {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
-    /// Acknowledge the warnings of the plan: all of them, or only those that are listed
+    /// Accept all warnings of the plan, or the listed ones
     #[arg(long = "ack", value_name = "CODE[:SERVICE],…", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
     pub warnings: Option<Vec<pinnace_core::admission::Acknowledgement>>,
-    /// Accept an image that no registry confirms: a digest that ran here, or an image that was built on the nodes
+    /// Accept an image that no registry confirms: a digest that has run in this swarm, or an image that was built on the nodes
     #[arg(long, alias = "unchecked")]
     pub unverified: bool,
-    /// Confirm a change to a protected cluster by its name
+    /// Name of the protected cluster, to confirm the change
     #[arg(long = "ack-cluster", value_name = "NAME")]
     pub cluster: Option<String>,
 }
@@ -357,7 +390,7 @@ pub struct AckArgs {
 pub struct SharedApplyArgs {
     #[command(flatten)]
     pub ack: AckArgs,
-    /// Skip the services that errors block, and update the rest
+    /// Skip the services whose plans have errors, and update the rest
     #[arg(long)]
     pub partial: bool,
     /// Stop after one service and leave the rest to `resume`
@@ -366,10 +399,10 @@ pub struct SharedApplyArgs {
     /// What to do if a service fails; a rollback always continues with its other services
     #[arg(long, value_name = "WHAT", value_parser = usual_reaction())]
     pub on_failure: Option<OnFailureArg>,
-    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
+    /// How long new tasks must stay up before a service is done (`30`, `30s`, `2m`); default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub settle: Option<u64>,
-    /// Time that a service may wait without progress before it is stuck; default: `stuck_seconds` of the configuration, or 120
+    /// How long a service may make no progress before it counts as stuck; default: `stuck_seconds` of the configuration, or 120
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub stuck: Option<u64>,
     /// Reason for the change, shown in the history
@@ -380,11 +413,11 @@ pub struct SharedApplyArgs {
 /// Options for verbs that plan a change of a target and apply it.
 #[derive(Clone, Debug, clap::Args)]
 pub struct PlanApplyArgs {
-    /// Print the plan, and do not apply it
+    /// Print the plan without applying it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
-    /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
-    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    /// Save the plan to this file for `pinnace apply FILE`, without applying it
+    #[arg(long, value_name = "FILE", help_heading = "Output", hide_short_help = true)]
     pub out: Option<PathBuf>,
     #[command(flatten)]
     pub plan: PlanArgs,
@@ -399,66 +432,70 @@ pub struct PlanApplyArgs {
 #[derive(Clone, Debug, Subcommand)]
 pub enum Verb {
     /// Open the console (the default)
-    #[command(after_help = help::CONSOLE)]
+    #[command(before_help = help::CONSOLE)]
     Console(ConsoleArgs),
-    /// Try the console or the commands on a simulated swarm: no Docker, no network, nothing is saved
-    #[command(after_help = help::DEMO)]
+    /// Try pinnace on a simulated swarm, without Docker or a network
+    #[command(before_help = help::DEMO)]
     Demo(DemoArgs),
     /// Show what runs and what is wrong
-    #[command(after_help = help::STATUS)]
+    #[command(before_help = help::STATUS)]
     Status {
-        /// Show only this group or service
+        /// Show only this stack, database or service
         group: Option<String>,
-        /// Query Patroni members without a published port, using exec or a helper service
-        #[arg(long)]
+        /// Also query Patroni members that publish no port, through `docker exec` or a helper service
+        #[arg(long, hide_short_help = true)]
         ask: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Show what is wrong with a service or a node, the likely cause, and the next step
-    #[command(after_help = help::WHY)]
+    /// Show why a service or a node fails, and what to do next
+    #[command(before_help = help::WHY)]
     Why {
-        /// A service, a stack or a database; also STACK/SERVICE. Also takes a node. A stack gets its activity chart
+        /// A service, a stack, a database or a node; also STACK/SERVICE
         target: String,
-        /// Also measure disks, and the tasks of other nodes, with a temporary service
+        /// Also measure disks and the other nodes, with a temporary service
         #[arg(long)]
         all_nodes: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Show the CPU and memory of services against their limits, and the CPU, memory and disk of nodes
-    #[command(after_help = help::TOP, alias = "stats")]
+    /// Show the CPU, memory and disk usage of services and nodes
+    #[command(before_help = help::TOP, alias = "stats")]
     Top(TopArgs),
     /// List tasks, as `docker service ps` does
     #[command(hide = true)]
     Tasks {
-        /// Show only those of this group, service or node
+        /// Show only the tasks of this stack, service or node
         target: Option<String>,
     },
     /// Show where an image, a base image or a package runs, in all clusters
     Where(SearchArgs),
     /// Show which services have a newer build or version
-    #[command(after_help = help::OUTDATED)]
+    #[command(before_help = help::OUTDATED)]
     Outdated(SurveyArgs),
-    /// Print every image that runs or that a rollback may need, so that a clean-up can skip it
-    #[command(after_help = help::KEEP)]
+    /// List the images that run or that a rollback may need
+    #[command(before_help = help::KEEP)]
     Keep(SurveyArgs),
-    /// Remove old images from the nodes, but none that a rollback may need
-    #[command(after_help = help::PRUNE)]
+    /// Remove old images, except those that a rollback may need
+    #[command(before_help = help::PRUNE)]
     Prune(PruneArgs),
-    /// Show the logs of a service or a group, in time order
+    /// Show the logs of a service or a stack, in time order
     Logs(LogsArgs),
-    /// Show the current pins, and which one applies to each service
-    #[command(after_help = help::PINS)]
+    /// Show the pinned images
+    #[command(before_help = help::PINS)]
     Pins {
-        /// Show only this group or service
+        /// Show only this stack, database or service
         group: Option<String>,
-        /// Print the permanent fix: for pgEdge's API, for the stack file, or as a docker command
+        /// Print how to make the pins permanent
+        ///
+        /// That is a change to the stack file, a request to pgEdge's API, or a Docker command.
         #[arg(long, requires = "group", help_heading = "Output")]
         permanent: bool,
-        /// Write the images of pins and rollbacks into this stack file, and change nothing else in it; `-` filters standard input
+        /// Write pinned and rolled-back images into this stack file
+        ///
+        /// Nothing else in the file changes. `-` reads standard input and writes standard output.
         #[arg(long, value_name = "FILE", requires = "group", conflicts_with = "permanent", help_heading = "Output")]
         write: Option<PathBuf>,
         /// Print JSON
@@ -466,24 +503,26 @@ pub enum Verb {
         json: bool,
     },
     /// Check pins, running images and labels
-    #[command(after_help = help::CHECK)]
+    #[command(before_help = help::CHECK)]
     #[command(group = clap::ArgGroup::new("edit").args(["pin", "unpin", "pins", "stack_file"]).multiple(true).requires("group"))]
     Check {
-        /// Group or service to check; default: the whole swarm
+        /// Stack, database or service to check; default: the whole swarm
         #[arg(value_parser = not_blank)]
         group: Option<String>,
-        /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
+        /// Explain a finding, or all findings
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]
         explain: Option<String>,
-        /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check; a later file overrides the earlier ones
+        /// Check the images of this stack file instead
+        ///
+        /// The exit code is 1 if deploying the file would undo a pin or a rollback, or fail a check. A later file overrides the earlier ones.
         #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", help_heading = "Pins")]
         #[arg(conflicts_with_all = ["explain", "pin", "unpin", "pins"])]
         stack_file: Vec<PathBuf>,
-        /// File with variables for the stack file, as for `deploy`
+        /// Read the stack file's variables from this file
         #[arg(long, value_name = "FILE", requires = "stack_file", help_heading = "Pins")]
         env_file: Vec<PathBuf>,
         /// Let the check pass despite this finding, unless it is a missing signature; can be repeated
-        #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = allowable, conflicts_with = "explain", help_heading = "Pins")]
+        #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = allowable, conflicts_with = "explain", help_heading = "Pins", hide_short_help = true)]
         allow: Vec<Code>,
         #[command(flatten)]
         edit: PinEditArgs,
@@ -491,10 +530,10 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Show or save the plan for other images, and change nothing
-    #[command(after_help = help::PLAN)]
+    /// Show or save the plan for a change of images
+    #[command(before_help = help::PLAN)]
     Plan {
-        /// Group or service whose pins are edited
+        /// A stack, a database or a service
         group: String,
         #[command(flatten)]
         pin_args: PinArgs,
@@ -507,11 +546,22 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Change the images of services, or apply a saved plan
-    #[command(after_help = help::APPLY)]
+    /// Change the image of a service, and roll back if it fails
+    #[command(before_help = help::UPDATE)]
+    Update {
+        /// A service or a database; also STACK/SERVICE
+        service: String,
+        /// New image: a tag, a commit or a full reference
+        #[arg(long = "image", value_name = "REF", value_parser = not_blank)]
+        reference: String,
+        #[command(flatten)]
+        args: PlanApplyArgs,
+    },
+    /// Apply a saved plan, or change several pins at once
+    #[command(before_help = help::APPLY)]
     #[command(mut_arg("on_failure", |arg| arg.value_parser(EnumValueParser::<OnFailureArg>::new())))]
     Apply {
-        /// Group or service whose pins are edited, or the file of a saved plan; `-` is standard input
+        /// A stack, database or service, or a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
         group: String,
         #[command(flatten)]
@@ -520,73 +570,77 @@ pub enum Verb {
         plan: PlanArgs,
         #[command(flatten)]
         apply: SharedApplyArgs,
-        /// Print the plan, and do not apply it
+        /// Print the plan without applying it
         #[arg(long, help_heading = "Output")]
         dry_run: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Update all services to their newest fixes; one that fails goes back, and the rest go on
-    #[command(after_help = help::REFRESH)]
+    /// Update all services to their newest patch versions
+    #[command(before_help = help::REFRESH)]
     Refresh(RefreshArgs),
-    /// Deploy a stack file: show the difference, wait, and roll back if it fails
-    #[command(after_help = help::DEPLOY)]
+    /// Deploy a stack file, and roll back if it fails
+    #[command(before_help = help::DEPLOY)]
     Deploy(DeployArgs),
-    /// Wait until a deploy by another tool works; exit code 1 and the cause if it does not
-    #[command(after_help = help::WAIT)]
+    /// Wait for another tool's deploy, and report whether it works
+    #[command(before_help = help::WAIT)]
     Wait(WaitArgs),
-    /// Change variables, limits, constraints or the registry login of a service
-    #[command(after_help = help::SET)]
+    /// Change the environment, limits or constraints of a service
+    #[command(before_help = help::SET)]
     Set(SetArgs),
     /// Roll back to what worked before
-    #[command(after_help = help::ROLLBACK)]
+    #[command(before_help = help::ROLLBACK)]
     Rollback {
         /// A service, a stack or a database; also STACK/SERVICE
         target: String,
-        /// Roll back to the state before this change, to this revision, or to this image alone, by its tag or digest
+        /// Roll back to this revision or image, or undo this change
+        ///
+        /// A change means the state before that change. An image, given by tag or digest, restores only the image.
         #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
         to: Option<String>,
-        /// Restore this release, with the services that were removed since; `pinnace releases` lists the numbers
+        /// Restore a release that `pinnace releases` lists
+        ///
+        /// Services that were removed since are created again.
         #[arg(long, value_name = "N")]
         #[arg(conflicts_with_all = ["to", "image_only", "with", "whole_deploy", "out"])]
         #[arg(conflicts_with_all = ["start_first", "keep_credentials", "order", "via", "spec"])]
         release: Option<u64>,
-        /// With `--release`, remove the services that it does not have, once the rest works
-        #[arg(long, requires = "release", conflicts_with_all = ["to", "image_only", "with", "whole_deploy"])]
+        /// With `--release`, remove the services that are not in the release, once the rest works
+        #[arg(long, requires = "release", conflicts_with_all = ["to", "image_only", "with", "whole_deploy"], hide_short_help = true)]
         prune: bool,
         #[command(flatten)]
         choice: RollbackArgs,
         #[command(flatten)]
         args: PlanApplyArgs,
     },
-    /// List the releases that worked, or start keeping them
-    #[command(after_help = help::RELEASES)]
+    /// List the stored releases, or start keeping them
+    #[command(before_help = help::RELEASES)]
     Releases(ReleasesArgs),
     /// Restart tasks with the same image and settings
-    #[command(after_help = help::REDEPLOY)]
-    Redeploy {
+    #[command(before_help = help::RESTART, alias = "redeploy")]
+    Restart {
         /// A service, a stack or a database; also STACK/SERVICE
         target: String,
-        /// Use the digest that the tag names now, instead of the running one
+        /// Use the tag's current digest instead of the running one
         #[arg(long)]
         newest: bool,
         #[command(flatten)]
         args: PlanApplyArgs,
     },
-    /// Drain, pause, activate or label nodes, change their role, or remove them
-    #[command(after_help = help::NODE)]
+    /// List, drain, activate, label or remove nodes
+    #[command(before_help = help::NODE)]
     Node {
         #[command(subcommand)]
         verb: NodeVerb,
     },
     /// Set the number of replicas of services
-    #[command(after_help = help::SCALE)]
+    #[command(before_help = help::SCALE)]
     Scale(ScaleArgs),
-    /// Resume, roll back or close an unfinished change, or finish a paused update
-    #[command(after_help = help::RESUME)]
+    /// Finish an interrupted change or a paused update
+    #[command(before_help = help::RESUME)]
     Resume {
-        /// Name of the change, such as shop#3, or its id; or a service whose update Docker has paused
+        /// A stack, a service, or a change such as shop#3
         #[arg(value_parser = not_blank)]
         change: String,
         /// Choice; without one the choices are printed
@@ -598,15 +652,15 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Record stable deploys made with other tools; run it after a deploy, or from cron
-    #[command(after_help = help::RECORD)]
+    /// Record the working deploys of other tools, for later rollbacks
+    #[command(before_help = help::RECORD)]
     Record {
-        /// Record only this group or service
+        /// Record only this stack, database or service
         group: Option<String>,
-        /// Keep watching, and record on this machine what happens, as an open console does; ends on SIGTERM
+        /// Keep watching and recording on this machine until SIGTERM
         #[arg(long, short, conflicts_with = "group")]
         follow: bool,
-        /// Confirm writing to a protected cluster's journal by its name
+        /// Name of the protected cluster, to confirm the write
         #[arg(long, value_name = "NAME", conflicts_with = "follow")]
         ack_cluster: Option<String>,
         /// Print JSON
@@ -614,22 +668,22 @@ pub enum Verb {
         json: bool,
     },
     /// Play a recording of the console
-    #[command(after_help = help::REPLAY)]
+    #[command(before_help = help::REPLAY)]
     Replay {
         /// Recording that `--record` or asciinema made (asciicast v2)
         file: PathBuf,
     },
-    /// Check the journal for entries that cannot be read, and repair them
-    #[command(after_help = help::JOURNAL)]
+    /// Check or repair the journal of changes
+    #[command(before_help = help::JOURNAL)]
     Journal {
         #[command(subcommand)]
         verb: JournalVerb,
     },
-    /// Show what an image is, and whether it satisfies a contract; needs no engine
-    #[command(after_help = help::INSPECT)]
+    /// Show an image's details from its registry
+    #[command(before_help = help::INSPECT)]
     Inspect(InspectArgs),
     /// Write, check or find the configuration
-    #[command(after_help = help::CONFIG)]
+    #[command(before_help = help::CONFIG)]
     Config {
         #[command(subcommand)]
         verb: ConfigVerb,
@@ -638,7 +692,7 @@ pub enum Verb {
         json: bool,
     },
     /// Show the keys of the console
-    #[command(after_help = help::KEYS)]
+    #[command(before_help = help::KEYS)]
     Keys {
         /// Keymap to show instead of the configured one
         #[arg(long, value_name = "NAME")]
@@ -648,27 +702,27 @@ pub enum Verb {
         json: bool,
     },
     /// Print a shell completion script for commands and names
-    #[command(after_help = help::COMPLETIONS)]
+    #[command(before_help = help::COMPLETIONS)]
     Completions {
         /// Shell to complete in
         shell: CompletionShell,
     },
     /// Print the manual page
-    #[command(after_help = help::MAN)]
+    #[command(before_help = help::MAN)]
     Man,
     /// Serve a simulated swarm and its registries
-    #[command(after_help = help::SIM)]
+    #[command(before_help = help::SIM)]
     Sim(swarm_sim::command::Options),
-    /// Show what happened to services, nodes and registries, with or without pinnace
-    #[command(after_help = help::EVENTS)]
+    /// Show the events of services, nodes and registries
+    #[command(before_help = help::EVENTS)]
     Events(EventsArgs),
-    /// Print a handover in Markdown: what is wrong, what changed, and what is still open
-    #[command(after_help = help::REPORT)]
+    /// Print an incident report in Markdown
+    #[command(before_help = help::REPORT)]
     Report(ReportArgs),
     /// Show all changes, newest first
-    #[command(after_help = help::HISTORY)]
+    #[command(before_help = help::HISTORY)]
     History {
-        /// Show only this group or service
+        /// Show only this stack, database or service
         what: Option<String>,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
@@ -680,16 +734,20 @@ pub enum Verb {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Connection")]
 pub struct CommonArgs {
-    /// Docker context to use, or a cluster of the configuration (takes precedence over `DOCKER_HOST` and `DOCKER_CONTEXT`); can be repeated for commands that only read
+    /// Docker context or configured cluster to use
+    ///
+    /// This takes precedence over `DOCKER_HOST` and `DOCKER_CONTEXT`. Read-only commands accept several.
     #[arg(long, short, global = true, value_name = "NAME")]
     pub context: Vec<String>,
-    /// All clusters: those of the configuration, and all Docker contexts; for the console and for commands that only read
+    /// Use all configured clusters and all Docker contexts; for the console and read-only commands
     #[arg(long, global = true, conflicts_with_all = ["context", "host"])]
     pub all: bool,
-    /// Address of the engine: `unix:///path`, `tcp://host:port` or `ssh://user@host`
+    /// Docker daemon to connect to, such as ssh://user@host
+    ///
+    /// Use `unix:///path`, `tcp://host:port` or `ssh://user@host`.
     #[arg(long, short = 'H', global = true, value_name = "URL", conflicts_with = "context")]
     pub host: Option<String>,
-    /// Change nothing in the swarm, and write no files but those you ask for
+    /// Change nothing in the swarm, and write only the files that you ask for
     #[arg(long, global = true)]
     pub read_only: bool,
     /// Print all details: the full plan, the time of each phase of a change, all nodes and earlier images
@@ -698,7 +756,7 @@ pub struct CommonArgs {
     /// When to use colours; default: on a terminal, unless `NO_COLOR` is set
     #[arg(long, global = true, value_enum, value_name = "WHEN", default_value = "auto", hide_default_value = true)]
     pub color: ColorArg,
-    /// Where to store the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
+    /// Where to store the journal; use `disk` if you may not create configs in the swarm, but other managers cannot see such a journal
     #[arg(long, global = true, value_enum, value_name = "WHERE")]
     pub journal: Option<JournalStoreArg>,
     /// Log requests, connections, changes and errors to this file, `-` for standard error; also with --read-only
@@ -782,7 +840,7 @@ pub enum JournalStoreArg {
 /// The arguments of `console` and `demo`.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct ConsoleArgs {
-    /// Record the screen to this new file, for `pinnace replay FILE` and `asciinema play FILE`
+    /// Record the screen, for `pinnace replay` or asciinema
     #[arg(long, value_name = "FILE", value_parser = real_file, help_heading = "Output")]
     pub record: Option<PathBuf>,
 }
@@ -790,7 +848,9 @@ pub struct ConsoleArgs {
 /// The arguments of `demo`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DemoArgs {
-    /// Open a shell in which `pinnace` and `docker` reach the simulated swarm; `--context data` chooses the one with databases
+    /// Open a shell in which `pinnace` and `docker` use the simulated swarm
+    ///
+    /// `--context data` chooses the swarm with databases.
     #[arg(long, conflicts_with = "record")]
     pub shell: bool,
     /// Only read to say how commands are tried.
@@ -802,7 +862,7 @@ pub struct DemoArgs {
 
 /// The arguments of `where`.
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_help = help::WHERE)]
+#[command(before_help = help::WHERE)]
 pub struct SearchArgs {
     /// Digest, repository, or repository with a tag
     #[arg(value_name = "DIGEST|REPO[:TAG]", required_unless_present_any = ["base", "package"])]
@@ -824,11 +884,13 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
 
 /// The arguments of `logs`.
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_help = help::LOGS)]
+#[command(before_help = help::LOGS)]
 pub struct LogsArgs {
     /// A service, a stack or a database; also STACK/SERVICE, or SERVICE.SLOT for the tasks of one slot
     pub target: String,
-    /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; default: the last lines of each task
+    /// Start at this time, such as `5m` or `03:10`
+    ///
+    /// Use a duration (`2h30m`), a time of day, a date (`2026-12-26 03:10`) or seconds since 1970. By default, the last lines of each task are shown.
     #[arg(long, value_name = "TIME")]
     pub since: Option<String>,
     /// Print only lines that contain this text, ignoring case
@@ -853,19 +915,21 @@ pub struct LogsArgs {
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct ScaleArgs {
-    /// Service and its number of replicas, or +N or -N for more or fewer; 0 stops it, and `start` starts it with the number it had; both also take a stack
+    /// A service and its replica count: N, +N, -N or `start`
+    ///
+    /// 0 stops the service, and `start` restores its earlier count. Both also work for a stack.
     #[arg(required = true, value_name = "SERVICE=N")]
     pub replicas: Vec<String>,
-    /// Print the plan, and do not apply it
+    /// Print the plan without applying it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
-    /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
-    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    /// Save the plan to this file for `pinnace apply FILE`, without applying it
+    #[arg(long, value_name = "FILE", help_heading = "Output", hide_short_help = true)]
     pub out: Option<PathBuf>,
     /// Scale the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',', help_heading = "Plan")]
     pub order: Vec<String>,
-    /// Override an error that is inferred from names; it is recorded in the change's reason
+    /// Override an error that pinnace inferred from a name; the history records the override
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
     #[command(flatten)]
@@ -880,13 +944,13 @@ pub struct ScaleArgs {
 #[group(multiple = false)]
 #[command(next_help_heading = "Target")]
 pub struct ResumeChoice {
-    /// Resume the change: update the remaining services
+    /// Update the remaining services
     #[arg(long = "continue")]
     pub forward: bool,
     /// Roll back every touched service
     #[arg(long, alias = "put-back")]
     pub roll_back: bool,
-    /// Close the change, and keep every service in its current state
+    /// Close the change, and keep the services as they are
     #[arg(long, alias = "leave")]
     pub keep: bool,
 }
@@ -894,7 +958,7 @@ pub struct ResumeChoice {
 /// The subcommands of `journal`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum JournalVerb {
-    /// List the entries that cannot be read or contradict others, and what they affect; exit code 1 if there are any
+    /// List unreadable or contradictory entries; exit code 1 if there are any
     Check {
         /// Print JSON
         #[arg(long, help_heading = "Output")]
@@ -902,10 +966,10 @@ pub enum JournalVerb {
     },
     /// Show how the faulty entries would be repaired, or repair them
     Repair {
-        /// Repair them: without it, nothing is changed
+        /// Repair the entries; without this option, nothing is changed
         #[arg(long)]
         yes: bool,
-        /// Name of the protected cluster whose journal you mean to repair
+        /// Name of the protected cluster, to confirm the repair
         #[arg(long, value_name = "NAME")]
         ack_cluster: Option<String>,
         /// Print JSON
@@ -921,7 +985,9 @@ pub struct InspectArgs {
     /// Image to inspect: `[registry[:port]/]repository[:tag][@sha256:…]`
     #[arg(value_name = "REF")]
     pub reference: String,
-    /// Check the image against this contract: a name, or a TOML file; exit code 1 if the image breaks it
+    /// Check the image against a contract; exit code 1 if it fails
+    ///
+    /// Give the name of a contract, or a TOML file.
     #[arg(long, value_name = "NAME|FILE")]
     pub contract: Option<String>,
     /// Platform to show; default: all, with the layers and configuration of linux/amd64
@@ -930,13 +996,17 @@ pub struct InspectArgs {
     /// List the files in the layers of the image
     #[arg(long)]
     pub files: bool,
-    /// List the tags of the repository, with their ages and digests; those like the given tag first
+    /// List the repository's tags, with their ages and digests
+    ///
+    /// Tags that resemble the given tag come first.
     #[arg(long, conflicts_with_all = ["contract", "platform", "files"])]
     pub tags: bool,
     /// Read the dates of all tags; at most 30 if the registry counts pulls
     #[arg(long, requires = "tags")]
     pub details: bool,
-    /// Treat this registry, `host[:port]`, as insecure: use HTTPS without verifying its certificate, or else plain HTTP; can be repeated
+    /// Treat this registry as insecure; can be repeated
+    ///
+    /// Write `host[:port]`. pinnace uses HTTPS without verifying the certificate, or else plain HTTP.
     #[arg(long, value_name = "HOST")]
     pub plain_http: Vec<String>,
     /// Print JSON
@@ -947,13 +1017,15 @@ pub struct InspectArgs {
 /// The arguments of `events`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct EventsArgs {
-    /// Show only this group or service
+    /// Show only this stack, database or service
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
-    /// Show only what happened since then: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970
+    /// Start at this time, such as `2h` or `03:10`
+    ///
+    /// Use a duration (`2h30m`), a time of day, a date (`2026-12-26 03:10`) or seconds since 1970.
     #[arg(long, value_name = "WHEN", help_heading = "Output")]
     pub since: Option<String>,
-    /// Show only what happened until then, written as for `--since`
+    /// End at this time, written as for `--since`
     #[arg(long, value_name = "WHEN", conflicts_with = "follow", help_heading = "Output")]
     pub until: Option<String>,
     /// Keep watching until interrupted, and record what happens
@@ -967,12 +1039,12 @@ pub struct EventsArgs {
 /// The arguments of `report`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ReportArgs {
-    /// Cover only this group or service
+    /// Cover only this stack, database or service
     pub group: Option<String>,
-    /// Cover the time since then, written as for `events`; default: 12h
+    /// Start at this time, such as `2h` or `03:10`; default: 12h
     #[arg(long, value_name = "WHEN", help_heading = "Output")]
     pub since: Option<String>,
-    /// Add the last log lines of up to ten services in trouble
+    /// Add the last log lines of up to ten failing services
     #[arg(long, help_heading = "Output")]
     pub logs: bool,
     /// Print JSON
@@ -1005,7 +1077,14 @@ pub enum CompletionShell {
 /// The subcommands of `node`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum NodeVerb {
-    /// Move all tasks off nodes for maintenance, after showing what happens to each
+    /// List the nodes; the exit code and the JSON are those of `status`
+    #[command(alias = "list")]
+    Ls {
+        /// Print JSON
+        #[arg(long, help_heading = "Output")]
+        json: bool,
+    },
+    /// Move all tasks off nodes, for maintenance
     Drain(NodeArgs),
     /// Stop scheduling tasks on nodes; running tasks stay
     Pause(NodeArgs),
@@ -1015,16 +1094,18 @@ pub enum NodeVerb {
     Promote(NodeArgs),
     /// Demote managers to workers
     Demote(NodeArgs),
-    /// Set or remove labels of a node: the tasks that start or stop are shown first
+    /// Set or remove the labels of a node
     Label(NodeLabelArgs),
-    /// Remove nodes that are down for good; demote a manager first
+    /// Remove nodes that are permanently down; demote a manager first
     #[command(alias = "remove")]
     Rm(NodeArgs),
 }
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct NodeArgs {
-    /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
+    /// Host name or id of a node; several nodes are changed one after another
+    ///
+    /// The beginning of an id is enough.
     #[arg(value_name = "NODE", required = true)]
     pub nodes: Vec<String>,
     #[command(flatten)]
@@ -1033,7 +1114,9 @@ pub struct NodeArgs {
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct NodeLabelArgs {
-    /// Host name of the node, or its id or the beginning of it
+    /// Host name or id of the node
+    ///
+    /// The beginning of an id is enough.
     #[arg(value_name = "NODE")]
     pub node: String,
     /// Label to set; key and value have at most 255 bytes each, and a change edits at most 32 labels
@@ -1051,14 +1134,14 @@ pub struct NodeLabelArgs {
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct NodeOptions {
-    /// Stop a member of a cluster in spite of this error; it is recorded in the change's reason
+    /// Stop a database member despite this error; the history records the override
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = [Code::NoReplicaStreams, Code::ClusterNotWhole, Code::DcsDown].map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
-    /// Print the plan, and do not apply it
+    /// Print the plan without applying it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
-    /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
-    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    /// Save the plan to this file for `pinnace apply FILE`, without applying it
+    #[arg(long, value_name = "FILE", help_heading = "Output", hide_short_help = true)]
     pub out: Option<PathBuf>,
     #[command(flatten)]
     pub apply: SharedApplyArgs,
@@ -1073,7 +1156,7 @@ pub enum DriftChoice {
     /// Update the services to their pins
     #[value(alias = "back")]
     ToPin,
-    /// Pin what the services run, and accept revisions that returned after a rollback; no service is touched
+    /// Pin the running images, and accept revisions that were deployed again after a rollback; no service is changed
     Accept,
 }
 

@@ -1,68 +1,102 @@
-//! The help of the command line: the verbs by their purpose, and the examples.
+//! The layout of the help, and its examples.
+//!
+//! `-h` and `--help` print the short help, which starts with examples and leaves out the rare options. `pinnace help COMMAND`, the
+//! manual page and the reference have the long help. In a doc comment of an argument, only the first paragraph is in the short help.
 
 use std::fmt::Write as _;
 
-use clap::Command;
+use clap::{Arg, ArgAction, Command};
 
 const PURPOSES: [(&str, &[&str]); 7] = [
     ("Find what is wrong", &["console", "status", "why", "logs", "top"]),
-    ("Fix it", &["rollback", "set", "scale", "redeploy", "node", "resume"]),
-    ("Deploy and update", &["deploy", "refresh", "wait", "check", "plan", "apply", "pins"]),
-    ("See what happened", &["history", "releases", "events", "report", "record", "replay"]),
+    ("Fix a service or a node", &["rollback", "restart", "set", "scale", "node", "resume"]),
+    ("Deploy and update", &["deploy", "update", "refresh", "wait", "check", "plan", "apply", "pins"]),
+    ("See what happened", &["history", "report", "releases", "events", "record", "replay"]),
     ("Manage images", &["outdated", "where", "inspect", "keep", "prune"]),
-    ("Set it up", &["config", "keys", "completions", "man", "journal"]),
-    ("Try it without Docker", &["demo", "sim"]),
+    ("Set up pinnace", &["config", "keys", "completions", "man", "journal"]),
+    ("Try pinnace without Docker", &["demo", "sim"]),
+];
+
+/// The commands that the short help describes. It only names the others.
+const COMMON_VERBS: [&str; 16] = [
+    "status", "why", "logs", "top", "rollback", "restart", "set", "scale", "node", "resume", "deploy", "update",
+    "refresh", "wait", "history", "report",
 ];
 
 /// The widest that help is on a terminal.
 const WIDEST: usize = 100;
 
-/// `-h` leaves out the options under these headings, except for the common ones.
+/// The short help leaves out the options under these headings, except for the common ones.
 const RARE_HEADINGS: [&str; 3] = ["Plan", "Apply", "Connection"];
-const COMMON_OPTIONS: [&str; 5] = ["ack", "reason", "context", "host", "verbose"];
+const COMMON_OPTIONS: [&str; 4] = ["ack", "reason", "context", "host"];
+
+const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 usage error, 3 a decision is needed, 4 the cluster is unreachable, \
+    5 the change is unfinished or did harm, 6 the output was lost, 7 `--exit-code` found a change.";
 
 /// Lays the help out for a terminal of so many columns, or in whole lines.
 pub(super) fn laid_out(command: Command, columns: Option<usize>) -> Command {
     let columns = columns.map(|columns| columns.min(WIDEST));
-    fitted(grouped(command, columns), columns).term_width(columns.unwrap_or(0))
+    let help = Arg::new("help").short('h').long("help").action(ArgAction::HelpShort).global(true).hide(true);
+    let command = command.disable_help_flag(true).arg(help);
+    grouped(fitted(command, "", columns), columns).term_width(columns.unwrap_or(0))
 }
 
-/// Lists the verbs under headings, which clap has only for options.
+/// Lists the commands under headings, which clap has only for options.
 fn grouped(command: Command, columns: Option<usize>) -> Command {
     const NAME: usize = 15;
     let (heading, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
-    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
-    for (purpose, names) in PURPOSES {
-        let _ = writeln!(template, "\n{heading}{purpose}:{heading:#}");
-        for verb in names.iter().filter_map(|name| command.find_subcommand(name)) {
-            let about = hanging(&verb.get_about().unwrap_or_default().to_string(), NAME, columns);
-            let _ = writeln!(template, "  {literal}{:<11}{literal:#}  {about}", verb.get_name());
+    let opening = |is_listed: fn(&str) -> bool| {
+        let mut text = format!("{}\n\n{heading}Usage:{heading:#} pinnace [OPTIONS] [COMMAND]", stacked(ALL, columns));
+        for (purpose, names) in PURPOSES.iter().filter(|(_, names)| names.iter().any(|name| is_listed(name))) {
+            let _ = write!(text, "\n\n{heading}{purpose}:{heading:#}");
+            for verb in names.iter().filter(|name| is_listed(name)).filter_map(|name| command.find_subcommand(name)) {
+                let about = hanging(&verb.get_about().unwrap_or_default().to_string(), NAME, columns);
+                let _ = write!(text, "\n  {literal}{:<11}{literal:#}  {about}", verb.get_name());
+            }
         }
-    }
-    command.help_template(format!("{template}\n{heading}Options:{heading:#}\n{{options}}{{after-help}}"))
+        text
+    };
+    let all = PURPOSES.iter().flat_map(|(_, names)| *names).copied();
+    let others: Vec<&str> = all.filter(|name| !COMMON_VERBS.contains(name)).collect();
+    let others = hanging(&others.join(", "), 2, Some(columns.unwrap_or(WIDEST)));
+    let short = format!("{}\n\n{heading}Other commands:{heading:#}\n  {others}", opening(|name| COMMON_VERBS.contains(&name)));
+    let long = opening(|_| true);
+    command
+        .help_template(format!("{{about-with-newline}}\n{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}"))
+        .before_help(short)
+        .before_long_help(long)
+        .after_help("`pinnace COMMAND --help` explains a command. `pinnace help` lists all commands, options and exit codes.")
 }
 
-/// Shortens `-h`, and fits the examples, of a command and all below it.
-fn fitted(command: Command, columns: Option<usize>) -> Command {
+/// Lays out the help of a command and of all its subcommands. `path` has the words that lead to the command, such as ` node drain`.
+fn fitted(command: Command, path: &str, columns: Option<usize>) -> Command {
     let mut command = command.mut_args(|arg| {
         let is_rare = arg.get_help_heading().is_some_and(|heading| RARE_HEADINGS.contains(&heading))
             && !arg.get_long().is_some_and(|name| COMMON_OPTIONS.contains(&name));
-        arg.hide_short_help(is_rare)
+        let is_hidden = is_rare || arg.is_hide_short_help_set();
+        arg.hide_short_help(is_hidden)
     });
-    if let (Some(examples), Some(columns)) = (command.get_after_help().map(ToString::to_string), columns) {
-        command = command.after_help(stacked(&examples, columns));
+    if let Some(examples) = command.get_before_help().map(ToString::to_string) {
+        command = command.before_help(stacked(&examples, columns));
     }
-    command.mut_subcommands(|verb| fitted(verb, columns))
+    command
+        .help_template("{about-with-newline}\n{before-help}{usage-heading} {usage}\n\n{all-args}{after-help}")
+        .after_help(format!("`pinnace help{path}` lists all options and the exit codes."))
+        .after_long_help(EXIT_CODES)
+        .mut_subcommands(|verb| {
+            let path = format!("{path} {}", verb.get_name());
+            fitted(verb, &path, columns)
+        })
 }
 
 /// If an example is too wide, each gets its explanation below it.
-fn stacked(examples: &str, columns: usize) -> String {
+fn stacked(examples: &str, columns: Option<usize>) -> String {
     const BELOW: usize = 6;
-    if examples.lines().all(|line| line.chars().count() <= columns) {
+    if columns.is_none_or(|columns| examples.lines().all(|line| line.chars().count() <= columns)) {
         return examples.to_owned();
     }
     let stack = |line: &str| match line.strip_prefix("  ").and_then(|example| example.split_once("  ")) {
-        Some((example, text)) => format!("  {example}\n{:BELOW$}{}", "", hanging(text.trim(), BELOW, Some(columns))),
+        Some((example, text)) => format!("  {example}\n{:BELOW$}{}", "", hanging(text.trim(), BELOW, columns)),
         None => line.to_owned(),
     };
     examples.lines().map(stack).collect::<Vec<_>>().join("\n")
@@ -75,48 +109,48 @@ fn hanging(text: &str, indent: usize, columns: Option<usize>) -> String {
 }
 
 /// The examples under the help without a verb.
-pub(super) const ALL: &str = "\
+const ALL: &str = "\
 Examples:
-  pinnace                          open the console on this manager
-  pinnace demo                     try it on a simulated swarm
-  pinnace status                   show what runs and what is wrong
-  pinnace rollback web_api         roll a service back to what worked before
-  pinnace deploy -c web.yml web    deploy a stack file, and roll back if it fails
-
-`pinnace COMMAND --help` explains a command.";
+  pinnace                            open the console on this manager
+  pinnace demo                       try the console on a simulated swarm
+  pinnace why shop_api               show why a service fails
+  pinnace rollback shop_api          roll it back to what worked before
+  pinnace deploy -c stack.yml shop   deploy, and roll back on failure";
 
 pub(super) const CONSOLE: &str = "\
 Examples:
   pinnace --context manager-2      open the console on another manager
-  pinnace --record incident.cast   also record the screen, to show it to a colleague";
+  pinnace --record incident.cast   also record the screen for a colleague";
 pub(super) const DEMO: &str = "\
 Examples:
-  pinnace demo            press R to plan a rollback, then a to apply it
-  pinnace demo --shell    then try any command, such as `pinnace why shop_api`";
+  pinnace demo           press R to plan a rollback, then a to apply it
+  pinnace demo --shell   try any command, such as `pinnace why shop_api`";
 pub(super) const STATUS: &str = "\
 Examples:
-  pinnace status                    every group; exit code 1 if a service needs attention
-  pinnace status shop --json";
+  pinnace status               exit code 1 if a service needs attention
+  pinnace status shop --json   one stack, as JSON";
 pub(super) const WHY: &str = "\
 Examples:
-  pinnace why shop_api          its error, the likely cause and the next step; exit code 1 if something is wrong
-  pinnace why stack/shop        every failing service of the stack, the root cause first
-  pinnace why worker-3          what fails on a node, and where its tasks went if it is drained or lost";
+  pinnace why shop_api   the error, its likely cause and the next step
+  pinnace why shop       the stack's failing services, root cause first
+  pinnace why worker-3   what fails on a node, and where its tasks went
+
+The exit code is 1 if something is wrong.";
 pub(super) const TOP: &str = "\
 Examples:
-  pinnace top                             the services, as far as their engines can be asked
-  pinnace top --all-nodes --sort disk     everything, the fullest disk first
-  pinnace top shop_api                    each of its tasks";
+  pinnace top                           the services on the reachable nodes
+  pinnace top --all-nodes --sort disk   everything, the fullest disk first
+  pinnace top shop_api                  each task of a service";
 pub(super) const RELEASES: &str = "\
 Examples:
-  pinnace releases enable             once per swarm
-  pinnace releases shop               what changed in each release of a stack
-  pinnace rollback shop --release 3   go back to one of them";
+  pinnace releases enable             start keeping releases, once per swarm
+  pinnace releases shop               list what changed in each release
+  pinnace rollback shop --release 3   restore a release";
 pub(super) const WHERE: &str = "\
 Examples:
-  pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the current one
-  pinnace where sha256:5b0b…             a digest or its beginning: of an index, or of one platform
-  pinnace where --base debian:12 --all   also in all Docker contexts
+  pinnace where ghcr.io/acme/api:1.7     search the configured clusters
+  pinnace where sha256:5b0b…             by a digest, or its beginning
+  pinnace where --base debian:12 --all   also search all Docker contexts
   pinnace where --package openssl@3.0.17 --json";
 pub(super) const OUTDATED: &str = "\
 Examples:
@@ -125,12 +159,13 @@ Examples:
   pinnace outdated --all --json      in all clusters";
 pub(super) const REFRESH: &str = "\
 Examples:
-  pinnace refresh --dry-run             show what the whole swarm would get
-  pinnace refresh                       exit code 1 if an update went back
-  pinnace refresh shop --level minor    one stack, with its minor versions
-  pinnace refresh --undo                roll back the last refresh
+  pinnace refresh --dry-run            list the updates for the whole swarm
+  pinnace refresh                      apply them; exit code 1 if one fails
+  pinnace refresh shop --level minor   also take minor versions, in one stack
+  pinnace refresh --undo               roll back the last refresh
 
-The labels pinnace.update=hold|digest|patch|minor and pinnace.min-age=3d limit the updates of a service.";
+To limit a service's updates, label it pinnace.update=hold|digest|patch|minor
+or pinnace.min-age=3d.";
 
 pub(super) const PRUNE: &str = "\
 Examples:
@@ -139,19 +174,19 @@ Examples:
 
 pub(super) const KEEP: &str = "\
 Examples:
-  pinnace keep            one image on each line; exit code 1 if the list may be incomplete
-  pinnace keep --json     with the services that need each";
+  pinnace keep          exit code 1 if the list may be incomplete
+  pinnace keep --json   also list the services that need each image";
 pub(super) const LOGS: &str = "\
 Examples:
-  pinnace logs shop_api                           the last lines of each task, in time order
-  pinnace logs shop_api --since 5m --grep error   in upper or lower case
-  pinnace logs stack/shop --since 03:10 --follow  every service of the stack, until ctrl-c
-  pinnace logs shop_api.2 --json                  only the tasks of slot 2, one object per line";
+  pinnace logs shop_api                           the last lines of each task
+  pinnace logs shop_api --since 5m --grep error   recent lines with "error"
+  pinnace logs shop --since 03:10 --follow        a whole stack, until ctrl-c
+  pinnace logs shop_api.2 --json                  only the tasks of slot 2";
 pub(super) const PINS: &str = "\
 Examples:
   pinnace pins shop
-  pinnace pins shop --write stack.yml    write them into the stack file
-  pinnace pins shop --permanent          print what to change in it";
+  pinnace pins shop --write stack.yml   write the pins into the stack file
+  pinnace pins shop --permanent         print what to change in that file";
 pub(super) const CHECK: &str = "\
 Examples:
   pinnace check                         check the whole swarm
@@ -166,13 +201,13 @@ Examples:
   pinnace plan shop --drift=accept";
 pub(super) const APPLY: &str = "\
 Examples:
-  pinnace apply shop_api --pin 2.9.0
+  pinnace apply shop --pin api=2.9.0 --pin worker=2.9.0
   pinnace apply plan.json --reason \"ticket 4711\"
-  pinnace apply web --unpin api --on-failure stop";
+  pinnace apply shop --unpin api";
 pub(super) const DEPLOY: &str = "\
 Examples:
-  pinnace deploy -c stack.yml shop --dry-run    show the difference
-  pinnace deploy -c stack.yml shop              exit code 1 if it failed and was rolled back
+  pinnace deploy -c stack.yml shop --dry-run   show what would change
+  pinnace deploy -c stack.yml shop             exit code 1 if rolled back
   pinnace deploy -c stack.yml -c prod.yml shop --prune --with-registry-auth";
 
 pub(super) const WAIT: &str = "\
@@ -184,38 +219,43 @@ pub(super) const SET: &str = "\
 Examples:
   pinnace set shop_api --limit-memory 512M
   pinnace set shop_api --env-add LOG_LEVEL=debug --env-rm FEATURE_X
-  pinnace set shop_api --env-add DB_URL      take the value from your environment
-  pinnace rollback shop_api                  undo it";
+  pinnace set shop_api --env-add DB_URL   take the value from your shell
+  pinnace rollback shop_api               undo the change";
 
 pub(super) const ROLLBACK: &str = "\
 Examples:
-  pinnace rollback web_api                  undo what changed since it last worked
-  pinnace rollback web_api --to 2.3.1 --dry-run
-  pinnace rollback web_api --without environment.LOG_LEVEL
-  pinnace rollback web --whole-deploy --all-at-once
-  pinnace history web_api                   list the revisions and images of a service";
-pub(super) const REDEPLOY: &str = "\
+  pinnace rollback shop_api   undo what changed since it last worked
+  pinnace rollback shop_api --to 2.3.1 --dry-run
+  pinnace rollback shop --whole-deploy --all-at-once
+  pinnace history shop_api    list the revisions to choose from";
+pub(super) const UPDATE: &str = "\
 Examples:
-  pinnace redeploy web_api              restart the tasks with the same digest
-  pinnace redeploy web --newest         use the digests that the tags name now";
+  pinnace update shop_api --image 2.9.0   another tag of the same image
+  pinnace update shop_api --image ghcr.io/acme/api:2.9.0 --dry-run
+  pinnace rollback shop_api               undo the update";
+pub(super) const RESTART: &str = "\
+Examples:
+  pinnace restart shop_api        restart the tasks with the same digest
+  pinnace restart shop --newest   use the tags' current digests";
 pub(super) const NODE: &str = "\
 Examples:
-  pinnace node drain worker-3 --dry-run     show what stops, what moves and what does not come back
+  pinnace node ls
+  pinnace node drain worker-3 --dry-run   show which tasks move, and which stop
   pinnace node drain worker-3 --ack --reason \"new disk\"
   pinnace node activate worker-3
   pinnace node label worker-3 disk=ssd --rm spare
-  pinnace rollback nodes                    undo the last change of nodes";
+  pinnace rollback nodes                  undo the last change to nodes";
 pub(super) const SCALE: &str = "\
 Examples:
-  pinnace scale web_api=5 --dry-run       show what starts, and where it fits
-  pinnace scale web_api=+2                two more than it has; -2 for two fewer
-  pinnace scale web_api=0 web_job=0       stop two services of a stack
-  pinnace scale web_api=start             start it with the number it had
-  pinnace rollback web --to CHANGE        undo that change";
+  pinnace scale shop_api=5 --dry-run    show where the new tasks would run
+  pinnace scale shop_api=+2             add two replicas; -2 removes two
+  pinnace scale shop_api=0 shop_job=0   stop two services
+  pinnace scale shop_api=start          restore the earlier replica count";
 pub(super) const RESUME: &str = "\
 Examples:
-  pinnace resume shop#3                 show what each choice would do
-  pinnace resume shop#3 --roll-back";
+  pinnace resume shop                 show what each choice would do
+  pinnace resume shop --continue      finish the change or the paused update
+  pinnace resume shop#3 --roll-back   roll back an interrupted change";
 pub(super) const RECORD: &str = "\
 Examples:
   docker stack deploy -c web.yml web && pinnace record web
@@ -258,18 +298,18 @@ Examples:
   pinnace --host unix:///tmp/swarm.sock";
 pub(super) const EVENTS: &str = "\
 Examples:
-  pinnace events --since 2h          what happened in the last two hours, the newest last
+  pinnace events --since 2h   the last two hours, newest last
   pinnace events shop --since 03:10
-  pinnace events --follow            also records what happens while nobody has a console open";
+  pinnace events --follow     keep watching, and record the events";
 pub(super) const REPORT: &str = "\
 Examples:
-  pinnace report --since 2h          for the chat, at the end of an incident
+  pinnace report --since 2h   to paste into the chat after an incident
   pinnace report shop --since 03:10 --logs";
 
 pub(super) const HISTORY: &str = "\
 Examples:
   pinnace history shop
-  pinnace history web_api --json        also list the rollback candidates of the service";
+  pinnace history shop_api   also list the revisions to roll back to";
 
 #[cfg(test)]
 mod tests {
@@ -294,12 +334,13 @@ mod tests {
             ("apply a --drift=back", "apply a --drift"),
             ("apply a --on-failure all", "apply a --on-failure roll-back-all"),
             ("redeploy a --on-failure unit", "redeploy a --on-failure roll-back-unit"),
+            ("redeploy a --newest", "restart a --newest"),
             ("resume 1 --on-failure go-on", "resume 1 --on-failure continue"),
         ] {
             assert_eq!(read(earlier), read(now));
         }
         let help = Args::read(
-            ["pinnace", "resume", "--help"].map(Into::into),
+            ["pinnace", "help", "resume"].map(Into::into),
             &crate::cli::Out::Transcript(crate::cli::Transcript::pipe()),
         )
         .unwrap_err()
@@ -307,27 +348,36 @@ mod tests {
         assert!(["--unchecked", "--put-back", "--leave", "go-on"].iter().all(|word| !help.contains(word)), "{help}");
     }
 
+    fn help(line: &str) -> String {
+        let terminal = crate::cli::Out::Transcript(crate::cli::Transcript::terminal(80));
+        Args::read(format!("pinnace {line}").split(' ').map(Into::into), &terminal).unwrap_err().to_string()
+    }
+
     #[test]
-    fn help_fits_a_terminal_and_its_short_form_has_the_common_options() {
-        let help = |line: &str| {
-            let terminal = crate::cli::Out::Transcript(crate::cli::Transcript::terminal(80));
-            Args::read(format!("pinnace {line}").split(' ').map(Into::into), &terminal).unwrap_err().to_string()
-        };
+    fn the_short_help_starts_with_examples_and_fits_about_two_screens() {
         let command = Args::command_line();
-        let verbs = command.get_subcommands().map(|verb| format!("{} --help", verb.get_name()));
-        for line in verbs.chain(["--help", "node drain -h"].map(str::to_owned)) {
+        let verbs = command.get_subcommands().filter(|verb| !verb.is_hide_set());
+        for line in verbs.map(|verb| format!("{} --help", verb.get_name())).chain(["--help".to_owned()]) {
             let text = help(&line);
-            assert!(text.contains("Usage:") && text.lines().all(|row| row.chars().count() <= 80), "{text}");
+            assert!(text.split("\n\n").nth(1).unwrap().starts_with("Examples:"), "{text}");
+            assert!(text.lines().count() <= 56 && text.lines().all(|row| row.chars().count() <= 80), "{text}");
         }
-        let short = help("rollback -h");
+        assert_eq!(help("node drain -h"), help("node drain --help"));
+    }
+
+    #[test]
+    fn only_the_long_help_has_the_rare_options() {
+        let (short, long) = (help("rollback --help"), help("help rollback"));
         assert!(["--to", "--dry-run", "--ack", "--context"].iter().all(|flag| short.contains(flag)), "{short}");
-        assert!(!short.contains("--stuck") && help("rollback --help").contains("--stuck"), "{short}");
+        for rare in ["--stuck", "--via", "Exit codes"] {
+            assert!(!short.contains(rare) && long.contains(rare), "{rare}: {short}");
+        }
     }
 
     #[test]
     fn the_help_lists_each_verb_once() {
         let mut command = crate::cli::Args::command_line();
-        let help = command.render_help().to_string();
+        let help = command.render_long_help().to_string();
         for verb in command.get_subcommands().map(clap::Command::get_name).filter(|name| *name != "help") {
             // That one only stands behind Docker's `ps`.
             assert_eq!(help.matches(&format!("\n  {verb} ")).count(), usize::from(verb != "tasks"), "{verb}\n{help}");

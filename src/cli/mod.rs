@@ -158,7 +158,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Console(shown) => Box::pin(console(cli, shown.record)).await,
         Verb::Demo(args) => Box::pin(demo::run(cli, args)).await,
         Verb::Replay { file } => replay::run(&cli.out, &file).await,
-        Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, json).await,
+        Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, status::View::Services, json).await,
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
         Verb::Tasks { target } => live::tasks::run(cli, target.as_deref()).await,
@@ -197,6 +197,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
+        Verb::Update { service, reference, args } => Box::pin(apply::update(cli, &service, reference, &args)).await,
         Verb::Refresh(args) if args.undo => Box::pin(refresh::undo::run(cli, &args.into())).await,
         Verb::Refresh(args) => Box::pin(refresh::run(cli, &args.into())).await,
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
@@ -215,7 +216,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             };
             Box::pin(apply::towards(cli, &target, &args, choice.options(), goal)).await
         }
-        Verb::Redeploy { target, newest, args } => {
+        Verb::Restart { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
             let goal = |_: &World, group, scope| Goal::Redeploy { group, scope, by, spreads: false };
             Box::pin(apply::towards(cli, &target, &args, RollbackOptions::default(), goal)).await

@@ -7,7 +7,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 use serde_json::Value;
 
-use super::args::{JournalVerb, Verb};
+use super::args::{JournalVerb, NodeVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
@@ -22,6 +22,7 @@ pub fn reads_each(verb: &Verb) -> bool {
         Verb::Releases(args) => args.verb.is_none(),
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
         Verb::Status { .. }
+        | Verb::Node { verb: NodeVerb::Ls { .. } }
         | Verb::Report(_)
         | Verb::Why { .. }
         | Verb::Top(_)
@@ -37,6 +38,7 @@ pub fn wants_json(verb: &Verb) -> bool {
         Verb::Pins { json, .. }
         | Verb::Check { json, .. }
         | Verb::Status { json, .. }
+        | Verb::Node { verb: NodeVerb::Ls { json } }
         | Verb::History { json, .. }
         | Verb::Why { json, .. }
         | Verb::Journal { verb: JournalVerb::Check { json } } => *json,

@@ -15,34 +15,44 @@ use crate::cli::failure::{Failure, usage};
 pub struct DeployArgs {
     /// Name of the stack
     pub stack: String,
-    /// Stack file, also `-c FILE` as for Docker; `-` is standard input; a later file overrides the earlier ones
+    /// Stack file, also `-c FILE`; can be repeated
+    ///
+    /// A later file overrides the earlier ones. `-` is standard input.
     #[arg(long, short = 'f', alias = "compose-file", value_name = "FILE", required = true)]
     pub stack_file: Vec<PathBuf>,
-    /// File with variables for the stack file, as for Compose; your environment and later files win
+    /// Read the stack file's variables from this file
+    ///
+    /// The format is that of Compose. Your environment and later files take precedence.
     #[arg(long, value_name = "FILE")]
     pub env_file: Vec<PathBuf>,
     /// Leave these services as they are
-    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = not_blank)]
+    #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = not_blank, hide_short_help = true)]
     pub skip: Vec<String>,
-    /// Fail if the deploy is still stuck after this time; this limits neither a rollback nor a running job
+    /// Fail if the deploy is still stuck after this time
+    ///
+    /// This limits neither a rollback nor a running job.
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub timeout: Option<u64>,
     #[command(flatten)]
     pub verify: VerifyArgs,
     /// What to do if the new tasks keep logging errors that the old ones did not
-    #[arg(long, value_enum, value_name = "WHAT", default_value_t)]
+    #[arg(long, value_enum, value_name = "WHAT", default_value_t, hide_short_help = true)]
     pub on_errors: OnErrors,
-    /// Remove the services that are not in the file, once the rest works
+    /// Remove the services that are not in the file
+    ///
+    /// They are removed once the rest works.
     #[arg(long)]
     pub prune: bool,
-    /// Deploy an edited config or secret under a new name; its path in the container stays
+    /// Deploy edited configs and secrets under new names
+    ///
+    /// Their paths in the container stay the same.
     #[arg(long)]
     pub rotate: bool,
     /// Send your registry credentials to the services
     #[arg(long, alias = "send-credentials")]
     pub with_registry_auth: bool,
     /// When Docker asks the registry for an image's digest and platforms
-    #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"])]
+    #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"], hide_short_help = true)]
     pub resolve_image: String,
     /// Taken for Docker's sake: a deploy always waits
     #[arg(long, short, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
@@ -63,13 +73,15 @@ pub enum OnErrors {
     /// Roll the deploy back, and exit with 1
     #[value(alias = "rollback")]
     RollBack,
-    /// Only quote them
+    /// Only print the errors
     Report,
 }
 
 #[derive(Clone, clap::Args)]
 pub struct VerifyArgs {
-    /// Ask this address once the old tasks are gone; three answers of 2xx in a row pass; can be repeated
+    /// Fail unless this URL answers; can be repeated
+    ///
+    /// pinnace requests the URL once the old tasks are gone. Three 2xx responses in a row pass.
     #[arg(long, value_name = "URL")]
     verify: Vec<String>,
 }
@@ -114,25 +126,31 @@ pub struct SetArgs {
     /// Taken only to be refused without an echo: it is likely a value
     #[arg(hide = true)]
     pub stray: Vec<String>,
-    /// Add or change a variable; a NAME alone takes its value from your environment; can be repeated
+    /// Add or change an environment variable
+    ///
+    /// A NAME alone takes its value from your shell. Can be repeated.
     #[arg(long, group = "edit", value_name = "NAME=VALUE")]
     pub env_add: Vec<String>,
-    /// Remove a variable; can be repeated
+    /// Remove an environment variable; can be repeated
     #[arg(long, group = "edit", value_name = "NAME", value_parser = not_blank)]
     pub env_rm: Vec<String>,
-    /// Memory limit of each task, such as `512M`; 0 removes it
+    /// Memory limit, such as `512M`; 0 removes the limit
     #[arg(long, group = "edit", value_name = "SIZE", value_parser = Hotfix::memory)]
     pub limit_memory: Option<Hotfix>,
-    /// CPU limit of each task, such as `0.5`; 0 removes it
+    /// CPU limit, such as `0.5`; 0 removes the limit
     #[arg(long, group = "edit", value_name = "CPUS", value_parser = Hotfix::cpu)]
     pub limit_cpu: Option<Hotfix>,
-    /// Add a placement constraint, such as `node.hostname==worker-1`; it replaces another `==` of that key; can be repeated
+    /// Add a placement constraint; can be repeated
+    ///
+    /// For example, `node.hostname==worker-1`. It replaces another `==` constraint on the same key.
     #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
     pub constraint_add: Vec<String>,
     /// Remove a placement constraint; can be repeated
     #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
     pub constraint_rm: Vec<String>,
-    /// Replace the service's registry login with yours; tasks that are up to date keep running
+    /// Replace the service's registry credentials with yours
+    ///
+    /// Tasks that are up to date keep running.
     #[arg(long, group = "edit", alias = "with-registry-auth")]
     pub send_credentials: bool,
     #[command(flatten)]
@@ -142,13 +160,13 @@ pub struct SetArgs {
 /// How new specs are planned and applied.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ProposalArgs {
-    /// Print the plan, and do not apply it
+    /// Print the plan without applying it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
-    /// With `--dry-run`, exit with 0 for no change, 7 for a change, and 3 if it needs a decision
-    #[arg(long, requires = "dry_run", help_heading = "Output")]
+    /// With `--dry-run`, exit with 0 for no change, 7 for a change, and 3 if the plan needs a decision
+    #[arg(long, requires = "dry_run", help_heading = "Output", hide_short_help = true)]
     pub exit_code: bool,
-    /// Override an error that pinnace guessed from a name, or accept a risk to a database; the history records it
+    /// Override an error that pinnace inferred from a name, or accept a risk to a database; the history records the override
     #[arg(long, value_name = "CODE", value_delimiter = ',', help_heading = "Plan")]
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(GUESSES.into_iter().chain([Code::SimilarStack]).map(Code::name)))]
     pub allow: Vec<String>,
@@ -174,20 +192,22 @@ pub struct WaitArgs {
     /// Exit with 1 after this time
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = parse_seconds)]
     pub timeout: u64,
-    /// Time that tasks have to stay up; default: `settle_seconds` of the configuration, or 10
-    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
+    /// How long tasks must stay up; default: `settle_seconds` of the configuration, or 10
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds, hide_short_help = true)]
     pub settle: Option<u64>,
     #[command(flatten)]
     pub verify: VerifyArgs,
     /// What to do if the new tasks keep logging errors that the old ones did not
-    #[arg(long, value_enum, value_name = "WHAT", default_value_t)]
+    #[arg(long, value_enum, value_name = "WHAT", default_value_t, hide_short_help = true)]
     pub on_errors: OnErrors,
-    /// Roll the deploy back if it fails or times out; the exit code stays 1
+    /// Roll back if the deploy fails or times out
+    ///
+    /// The exit code stays 1.
     #[arg(long, alias = "roll-back")]
     pub rollback: bool,
     #[command(flatten)]
     pub ack: AckArgs,
-    /// Reason for that rollback, shown in the history
+    /// Reason for the rollback, shown in the history
     #[arg(long, value_name = "TEXT", default_value = "the deploy failed", hide_default_value = true)]
     pub reason: String,
     /// Print JSON

@@ -10,9 +10,9 @@ use super::{AckArgs, not_blank};
 /// The largest update that is taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum UpdateLevel {
-    /// What the same tag names now
+    /// Only a new digest for the same tag
     Digest,
-    /// Also fixes and rebuilds
+    /// Also patch versions and rebuilds
     Patch,
     /// Also newer minor versions
     Minor,
@@ -37,10 +37,12 @@ pub struct RefreshArgs {
     /// The largest update to take
     #[arg(long, value_enum, default_value = "patch")]
     pub level: UpdateLevel,
-    /// Leave this stack, database or service out; can be repeated
+    /// Skip this stack, database or service; can be repeated
     #[arg(long, value_name = "TARGET", value_delimiter = ',', value_parser = not_blank)]
     pub skip: Vec<String>,
-    /// Only the services that match, as in `docker service ls`: label=KEY[=VALUE], name=PREFIX, id=PREFIX or mode=MODE
+    /// Only the matching services, as in `docker service ls`
+    ///
+    /// Use label=KEY[=VALUE], name=PREFIX, id=PREFIX or mode=MODE.
     #[arg(long, short = 'f', value_name = "FILTER")]
     pub filter: Vec<ServiceFilter>,
     /// Roll back all updates of the last refresh
@@ -54,16 +56,16 @@ pub struct RefreshArgs {
     pub pull_first: bool,
     #[command(flatten)]
     pub ack: AckArgs,
-    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
+    /// How long new tasks must stay up before a service is done (`30`, `30s`, `2m`); default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds, help_heading = "Apply")]
     pub settle: Option<u64>,
-    /// Time that an update may wait without progress before it goes back; default: `stuck_seconds` of the configuration, or 120
+    /// How long an update may make no progress before it is rolled back; default: `stuck_seconds` of the configuration, or 120
     #[arg(long, value_name = "TIME", value_parser = parse_seconds, help_heading = "Apply")]
     pub stuck: Option<u64>,
     /// Reason for the changes, shown in the history
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true, help_heading = "Apply")]
     pub reason: String,
-    /// Print the plan, and do not apply it
+    /// Print the plan without applying it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,
     /// Print nothing unless a service was updated or needs attention
@@ -76,7 +78,7 @@ pub struct RefreshArgs {
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct PruneArgs {
-    /// Confirm the removal on a protected cluster by its name
+    /// Name of the protected cluster, to confirm the removal
     #[arg(long, value_name = "NAME")]
     pub ack_cluster: Option<String>,
     /// Print the plan, and remove nothing

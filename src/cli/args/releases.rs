@@ -4,7 +4,7 @@
 pub struct ReleasesArgs {
     #[command(subcommand)]
     pub verb: Option<ReleasesVerb>,
-    /// A stack or another group, or one of its services; default: all groups
+    /// A stack, a database or a service; default: all of them
     pub group: Option<String>,
     /// Print JSON
     #[arg(long, global = true, help_heading = "Output")]
@@ -13,20 +13,20 @@ pub struct ReleasesArgs {
 
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum ReleasesVerb {
-    /// Keep the specs that work, encrypted in the swarm, from now on
+    /// Start keeping the specs that work, encrypted in the swarm
     Enable {
-        /// Number of releases to keep for each group, up to 100; default: 10
+        /// Number of releases to keep per stack, up to 100; default: 10
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=100))]
         keep: Option<u8>,
-        /// Confirm a change to a protected cluster by its name
+        /// Name of the protected cluster, to confirm the change
         #[arg(long, value_name = "NAME")]
         ack_cluster: Option<String>,
     },
     /// Remove the key and all releases
     Disable(RemovalArgs),
-    /// Remove releases of a group, such as those with a replaced password
+    /// Remove releases, such as those with an old password
     Drop {
-        /// A stack or another group
+        /// A stack, a database or a standalone service
         group: String,
         /// Numbers of the releases
         #[arg(value_name = "N", required = true)]
@@ -41,7 +41,7 @@ pub struct RemovalArgs {
     /// Acknowledge that this cannot be undone
     #[arg(long, alias = "yes")]
     pub ack: bool,
-    /// Confirm a change to a protected cluster by its name
+    /// Name of the protected cluster, to confirm the change
     #[arg(long, value_name = "NAME")]
     pub ack_cluster: Option<String>,
 }

@@ -4,12 +4,12 @@ use pinnace_core::report::usage::UsageOrder;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct TopArgs {
-    /// List the tasks of this group, service or node
+    /// List the tasks of this stack, service or node
     pub target: Option<String>,
-    /// Also measure the nodes, their disks and all their tasks, with a temporary service
+    /// Measure all nodes and their disks, with a temporary service
     #[arg(long)]
     pub all_nodes: bool,
-    /// Put the highest first
+    /// Sort by this column, highest first
     #[arg(long, value_name = "BY", default_value = "cpu", help_heading = "Output")]
     pub sort: SortArg,
     /// Print JSON

@@ -1,4 +1,4 @@
-//! `pinnace apply`, `rollback` and `redeploy`: plan a change and apply it.
+//! `pinnace apply`, `update`, `rollback` and `restart`: plan a change and apply it.
 
 use std::path::Path;
 
@@ -24,7 +24,7 @@ use tokio::sync::mpsc;
 use super::planning::{self, PlanWithInput};
 use super::result::ChangeResult;
 use super::{outcome_text, plan_text, progress_text};
-use crate::cli::args::{OnErrors, OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
+use crate::cli::args::{OnErrors, OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::end_signals::EndSignals;
@@ -35,7 +35,7 @@ use crate::out::{Printer, Stream};
 pub async fn apply(
     cli: &CliContext,
     group: &str,
-    pin_args: &crate::cli::args::PinArgs,
+    pin_args: &PinArgs,
     ways: &PlanArgs,
     how: &SharedApplyArgs,
     (dry_run, json): (bool, bool),
@@ -59,6 +59,14 @@ pub async fn apply(
         super::plan::of_pins(&session, &mut world, group, pin_args, ways).await?
     };
     show_or_apply(&session, drawn, how, dry_run, None, json).await
+}
+
+/// Pins a service or a database to an image, as `apply TARGET --pin IMAGE` does.
+pub async fn update(cli: &CliContext, target: &str, image: String, how: &PlanApplyArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
+    let mut world = session.world().await?;
+    let drawn = super::plan::of_pins(&session, &mut world, target, &PinArgs::of_image(image), &how.plan).await?;
+    show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }
 
 /// Plans the goal for a target, and applies it unless it has only to be shown or saved.

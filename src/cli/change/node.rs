@@ -1,4 +1,4 @@
-//! `pinnace node`: plans a change of nodes, and applies it.
+//! `pinnace node`: lists the nodes, or plans a change to them and applies it.
 
 use pinnace_core::plan::{Goal, NodeAction, NodeLabels};
 use pinnace_core::swarm::id::NodeId;
@@ -9,6 +9,7 @@ use super::planning::PlanWithInput;
 use crate::cli::args::{NodeLabelArgs, NodeOptions, NodeVerb, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::failure::usage;
+use crate::cli::live::status;
 use crate::cli::{Exit, Failure};
 
 /// Plans a change of nodes, and applies it unless it has only to be shown or saved.
@@ -20,6 +21,7 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
         NodeVerb::Promote(how) => (NodeAction::Promote, how),
         NodeVerb::Demote(how) => (NodeAction::Demote, how),
         NodeVerb::Rm(how) => (NodeAction::Remove, how),
+        NodeVerb::Ls { json } => return Box::pin(status::run(cli, None, false, status::View::Nodes, *json)).await,
         NodeVerb::Label(how) => return label(cli, how).await,
     };
     let session = Session::open(cli)?;

@@ -1,24 +1,40 @@
-//! `pinnace resume SERVICE`: finishes an update that Docker has paused.
+//! `pinnace resume SERVICE` and `pinnace resume STACK`: finishes an update that Docker has paused.
 
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::wire::v1::{Choice, UpdateOffer};
-use pinnace_core::world::World;
+use pinnace_core::world::{World, selector};
 
 use super::planning::PlanWithInput;
-use super::{apply, scale};
+use super::apply;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::connect::session::Session;
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, usage};
 use crate::out::Document;
 
 const EFFECT: &str = "finish the update: Docker replaces the tasks that are still old";
 
-/// Returns the service of this name if its update is paused. An unfinished change of its group comes first.
-pub(super) fn find(world: &World, name: &str) -> Option<Service> {
-    let (group, service) = scale::service(world, name).ok()?;
-    (world.history(&group).unfinished().is_none() && world.can_finish_update(service)).then(|| service.clone())
+/// Returns the service of this name, or of this stack, whose update is paused. An unfinished change of the stack comes first.
+///
+/// # Errors
+/// If several services of the stack are paused.
+pub(super) fn find(world: &World, name: &str) -> Result<Option<Service>, Failure> {
+    let Ok((group, scope)) = selector::target(world, name) else { return Ok(None) };
+    if world.history(&group).unfinished().is_some() {
+        return Ok(None);
+    }
+    let paused: Vec<&Service> =
+        world.members(&group).filter(|service| scope.holds(service) && world.can_finish_update(service)).collect();
+    if paused.len() > 1 {
+        let names: Vec<&str> = paused.iter().map(|service| service.name.as_str()).collect();
+        return Err(usage(
+            format!("Docker has paused the updates of {}", names.join(", ")),
+            "resume them one at a time, starting with " + Command::Resume(quoted(names[0]), Vec::new()),
+        ));
+    }
+    Ok(paused.first().copied().cloned())
 }
 
 pub(super) async fn finish(
@@ -42,7 +58,7 @@ pub(super) fn offer(session: &Session, service: &Service, json: bool) -> Exit {
         document.title(&format!("Docker has paused the update of {}", service.name));
         document.gap();
         document.choice(&Command::FinishUpdate(service.name.clone()), EFFECT);
-        document.choice(&Command::rollback(&service.name), "go back to what worked");
+        document.choice(&Command::rollback(&service.name), "roll back to what worked");
         session.out.print(&document);
     }
     Exit::Choice

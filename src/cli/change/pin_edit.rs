@@ -1,4 +1,4 @@
-//! The edit of a group's pins that a command line asks for: `--pin`, `--unpin` or `--pins`.
+//! The edit of a group's pins that a command line asks for: `--image`, `--pin`, `--unpin` or `--pins`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,8 +63,12 @@ pub async fn edited(
     }
     let mut text = session.pins_in_force(world, group).await?;
     let mut changes = Vec::new();
-    for pin in &edit.pin {
-        let (member, image) = pin.split_once('=').map_or((None, pin.as_str()), |(member, image)| (Some(member), image));
+    let pins = edit.pin.iter().map(|pin| match pin.split_once('=') {
+        Some((member, image)) => (format!("--pin {pin}"), Some(member), image),
+        None => (format!("--pin {pin}"), None, pin.as_str()),
+    });
+    let own_image = edit.own_image.iter().map(|image| (format!("--image {image}"), None, image.as_str()));
+    for (typed, member, image) in pins.chain(own_image) {
         let member = member.filter(|member| *member != ".");
         let is_whole_stack = member.is_none() && *scope == Scope::Group && group.kind == GroupKind::Stack;
         let keys = match is_whole_stack.then(|| pinning::cluster_keys(world, group, image.trim())).flatten() {
@@ -73,13 +77,13 @@ pub async fn edited(
         };
         if image.trim().is_empty() {
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
-            return Err(usage(format!("`--pin {pin}` names no image"), hint));
+            return Err(usage(format!("`{typed}` names no image"), hint));
         }
         // Pins are printed and stored.
         if without_logins(image) != image {
-            return Err(usage(format!("`--pin {pin}` has a login"), "leave it out, and run `docker login` instead"));
+            return Err(usage(format!("`{typed}` contains credentials"), "leave them out, and run `docker login` instead"));
         }
-        let change = |key| PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) };
+        let change = |key| PinChange { typed: typed.clone(), key, image: Some(image.trim()) };
         changes.extend(keys.into_iter().map(change));
     }
     let in_force = pins::read(&text).pins;
@@ -134,10 +138,13 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
         return Err(usage(format!("`{member}` is not only {own}, which the command is about"), hint));
     }
     let member = named.as_ref().and_then(name).or(member.map(str::to_owned)).or_else(|| name(scope));
-    let known = || format!("choose one of: {}", first_names(&members(group, world)));
+    let known = || {
+        let services = members(group, world);
+        format!("write {}/SERVICE, with one of: {}", quoted(&group.name), first_names(&services))
+    };
     match member.as_deref() {
         None if group.kind == GroupKind::Stack => {
-            Err(usage(format!("{group} has one image for each service: name one, `--pin SERVICE=REF`"), known()))
+            Err(usage(format!("each service of {group} has its own image, so name a service instead of the stack"), known()))
         }
         None => Ok(PinScope::Group),
         Some(member) => pinning::key_for(world, group, member).ok_or_else(|| {

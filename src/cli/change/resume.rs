@@ -51,15 +51,14 @@ pub async fn run(
     let found = find_change(world.histories(), change)
         .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
     if found.is_none()
-        && let Some(service) = paused_update::find(&world, change)
+        && !change.contains('#')
+        && let Some(service) = paused_update::find(&world, change)?
     {
-        match order {
-            Some(OperatorCommand::Continue) => {
-                return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
-            }
-            None => return Ok(paused_update::offer(&session, &service, json)),
-            Some(_) => {}
+        // A paused update is no change of pinnace, so `--roll-back` and `--keep` do not apply. The offer has the rollback's command.
+        if order == Some(OperatorCommand::Continue) {
+            return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
         }
+        return Ok(paused_update::offer(&session, &service, json));
     }
     let of_target = || {
         let (group, _) = selector::target(&world, change).or_else(selector::or_nodes).ok()?;

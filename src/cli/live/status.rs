@@ -29,8 +29,16 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 
 use crate::cli::{Exit, Failure};
 
+/// What the text output is about. The JSON and the exit code are the same for both.
+#[derive(Clone, Copy)]
+pub enum View {
+    Services,
+    /// For `node ls`.
+    Nodes,
+}
+
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
-pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
@@ -119,10 +127,10 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
             conditions: own.iter().map(StatusCondition::from).collect(),
         });
     }
-    if json {
-        session.out.json(&status);
-    } else {
-        status_text::print(&session, &status, &conditions, &world, &facts, only);
+    match view {
+        _ if json => session.out.json(&status),
+        View::Services => status_text::print(&session, &status, &conditions, &world, &facts, only),
+        View::Nodes => status_text::print_nodes(&session, &status, &conditions, &world),
     }
     let trouble = world.services.values().filter(|service| is_shown(service));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());

@@ -13,7 +13,7 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::report::incidents::incidents;
 use pinnace_core::report::summary::Status;
-use pinnace_core::swarm::{GroupKey, Naming, PublishedPort, Service, Task};
+use pinnace_core::swarm::{Availability, GroupKey, Naming, Node, NodeState, PublishedPort, Service, Task};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::grouped_as_met;
@@ -55,14 +55,13 @@ pub(super) fn print(
     }
 
     document.gap();
-    document.table(nodes(&status.nodes, session.is_verbose));
+    document.table(nodes(world, session.is_verbose));
     for condition in conditions {
         document.paragraph(Tone::Warning.of("! "), condition);
     }
 
     document.gap();
-    let troubled =
-        rows.iter().filter(|(service, row)| world.state(&service.id).is_trouble() || row.returned.is_some()).count();
+    let troubled = count_needing_attention(status, world);
     let ailing = rows.iter().filter(|(service, _)| despite_running(world, service).is_some()).count();
     document.paragraph("", service_verdict(troubled, ailing, rows.len()) + " " + node_verdict(&status.nodes));
     if let Some(unread) = describe_unread(&status.unread_logs) {
@@ -81,6 +80,30 @@ pub(super) fn print(
         tell_loss(&session.out, &ReleaseLoss::Key);
     }
     hints(session, status, world, only);
+}
+
+/// Prints `node ls`. Services are only counted, and only if they are the reason for exit code 1.
+pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: &[String], world: &World) {
+    let mut document = Document::default();
+    document.table(nodes(world, true));
+    for problem in conditions.iter().chain(&status.unreadable) {
+        document.paragraph(Tone::Warning.of("! "), problem);
+    }
+    let troubled = count_needing_attention(status, world);
+    if troubled > 0 {
+        document.gap();
+        document.paragraph("", service_verdict(troubled, 0, status.services.len()));
+        document.hint(0, &(Command::Status(None) + " shows what is wrong").to_string());
+    }
+    session.out.print(&document);
+    if let Some(limit) = &status.degraded {
+        session.out.warn(&limit.text, &limit.hint);
+    }
+}
+
+fn count_needing_attention(status: &StatusOutput, world: &World) -> usize {
+    let is_failing = |name: &str| world.service_named(name).is_some_and(|service| world.state(&service.id).is_trouble());
+    status.services.iter().filter(|row| is_failing(&row.name) || row.returned.is_some()).count()
 }
 
 pub(super) fn ago(at: Time, now: Time) -> String {
@@ -158,19 +181,31 @@ fn is_usual(node: &StatusNode) -> bool {
 }
 
 /// Lists the nodes that take no tasks, or all.
-fn nodes(nodes: &[StatusNode], lists_all: bool) -> Table {
+fn nodes(world: &World, lists_all: bool) -> Table {
     let mut table = Table::new(
         0,
-        &[("NODE", Fit::Name), ("ROLE", Fit::Whole), ("STATE", Fit::Whole), ("AVAILABILITY", Fit::Whole)],
+        &[
+            ("NODE", Fit::Name),
+            ("ROLE", Fit::Whole),
+            ("STATE", Fit::Whole),
+            ("AVAILABILITY", Fit::Whole),
+            ("MANAGER STATUS", Fit::Whole),
+            ("ENGINE", Fit::Whole),
+        ],
     );
-    for node in nodes.iter().filter(|node| lists_all || !is_usual(node)) {
-        let state = if node.state == "ready" { Tone::Good } else { Tone::Bad };
-        let availability = if node.availability == "active" { Tone::Plain } else { Tone::Warning };
+    let mut listed: Vec<&Node> = world.nodes.values().filter(|node| lists_all || !node.takes_tasks()).collect();
+    listed.sort_by_key(|node| (&node.hostname, &node.id));
+    for node in listed {
+        let state = if node.state == NodeState::Ready { Tone::Good } else { Tone::Bad };
+        let availability = if node.availability == Availability::Active { Tone::Plain } else { Tone::Warning };
+        let manager = if node.leader { "leader" } else { node.reachability.as_deref().unwrap_or_default() };
         table.row([
             Text::from(&node.hostname),
-            Text::from(&node.role),
-            state.of(&node.state),
-            availability.of(&node.availability),
+            Text::from(node.role.to_string()),
+            state.of(node.state.to_string()),
+            availability.of(node.availability.to_string()),
+            Text::from(manager),
+            Text::from(&node.engine),
         ]);
     }
     table

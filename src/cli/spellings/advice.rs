@@ -59,7 +59,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     }
     let mut lines = command_lines(command, &chosen, &names);
     for line in &mut lines {
-        if sends_login && ["apply", "redeploy", "rollback", "set"].contains(&line[1].as_str()) {
+        if sends_login && ["update", "restart", "rollback", "set"].contains(&line[1].as_str()) {
             line.push("--send-credentials".to_owned());
         }
         line.extend(flags.iter().map(|flag| (*flag).to_owned()));
@@ -69,7 +69,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     if lines.is_empty() || lines.iter().any(|line| command.clone().try_get_matches_from(line).is_err()) {
         return match meaning {
             Meaning::Updates(edits) if *edits == OF_SERVICE => cluster.sentence(&format!(
-                "`pinnace apply SERVICE --pin IMAGE` changes the image, and `pinnace set SERVICE --env-add NAME=VALUE` a variable; for anything else, {BY_FILE}"
+                "`pinnace update SERVICE --image IMAGE` changes the image, and `pinnace set SERVICE --env-add NAME=VALUE` a variable; for anything else, {BY_FILE}"
             )),
             Meaning::Updates([("--replicas", _)]) => "see `pinnace scale --help`".to_owned(),
             Meaning::Writes(pattern) | Meaning::Assigns(pattern) => {

@@ -2,7 +2,7 @@
 //! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
 
 use self::table::{APPLY_FILE, SCALE_REPLICAS, SET_SETTINGS};
-use self::table::{EARLIER_LOGS, SET_FLAGS};
+use self::table::{EARLIER_LOGS, RESTART_SEVERAL, SET_FLAGS};
 use std::ffi::OsString;
 
 use clap::Command;
@@ -33,7 +33,7 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let found = match of_kubernetes {
         Some((spelling, meaning, _)) => Some((spelling, meaning, &names[..])),
-        None => find(OF_DOCKER, typed),
+        None => find_of_docker(command, &words, typed),
     };
 
     let (verb, rest) = match (found, typed) {
@@ -49,7 +49,12 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
         (Some((_, Meaning::Runs(verb) | Meaning::Shows(verb), rest)), _) => (*verb, output_flags(rest)),
         (Some((spelling, meaning, rest)), _) => {
             let hint = advise(command, &global[1..], spelling, meaning, rest);
-            return Err(format!("pinnace has no command `{spelling}`, and nothing was changed\nhint: {hint}\n"));
+            let problem = match spelling {
+                "update" => "`update` takes one service and `--image`".to_owned(),
+                "restart" => "`restart` takes one service, stack or database".to_owned(),
+                _ => format!("pinnace has no command `{spelling}`"),
+            };
+            return Err(format!("{problem}; nothing was changed\nhint: {hint}\n"));
         }
         (None, _) => return Ok(words.iter().map(OsString::from).collect()),
     };
@@ -75,6 +80,20 @@ fn find<'a>(table: Spellings, typed: &'a [&'a str]) -> Option<Found<'a>> {
         }
     }
     None
+}
+
+/// `typed` is the end of `line`, from its verb on. A command that both tools have counts as Docker's if only Docker takes its arguments.
+fn find_of_docker<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) -> Option<Found<'a>> {
+    match typed {
+        ["update", rest @ ..] if surplus_word(command, line).is_some() => {
+            Some(("update", &SET_FLAGS, rest))
+        }
+        ["restart", rest @ ..] if surplus_word(command, line).is_some_and(|word| !word.starts_with('-')) => {
+            Some(("restart", &RESTART_SEVERAL, rest))
+        }
+        ["node", "ls" | "list", rest @ ..] => Some(("node ls", &Meaning::Runs("node ls"), rest)),
+        _ => find(OF_DOCKER, typed),
+    }
 }
 
 /// `typed` is the end of `line`, from its verb on.
@@ -201,7 +220,10 @@ mod tests {
             ("get deployments -A -o json", "status --json"),
             ("get deployment/api -n shop -c prod", "status shop/api -c prod"),
             ("get pods --namespace=shop", "tasks shop"),
-            ("get nodes -o wide", "status --verbose"),
+            ("get nodes -o wide", "node ls --verbose"),
+            ("node list --format json", "node ls --json"),
+            ("update --image r/a:2 api --with-registry-auth", "update --image r/a:2 api --with-registry-auth"),
+            ("restart api", "restart api"),
             ("describe node n2", "why n2"),
             ("get node n2", "why n2"),
             ("describe service/web", "why service/web"),
@@ -233,28 +255,30 @@ mod tests {
     #[test]
     fn what_writes_is_answered_with_the_exact_command() {
         for (typed, own) in [
-            ("-c prod service update -d --image r/a:2@sha256:1 api", "apply api --pin r/a:2@sha256:1 -c prod"),
+            ("-c prod service update -d --image r/a:2@sha256:1 api", "update api --image r/a:2@sha256:1 -c prod"),
             (
-                "update api --image=r/a:2 --with-registry-auth --dry-run",
-                "apply api --pin r/a:2 --send-credentials --dry-run",
+                "update api -d --image=r/a:2 --with-registry-auth --dry-run",
+                "update api --image r/a:2 --send-credentials --dry-run",
             ),
             (
                 "service update --env-add A=hunter2 --replicas 3 --limit-cpu 2 api",
                 "set api --env-add A --limit-cpu 2 && pinnace scale api=3",
             ),
-            ("service update --force api --context prod", "redeploy api --context prod"),
-            ("service update --image r/a:2 --publish-add 80 api", "apply SERVICE --pin IMAGE"),
+            ("service update --force api --context prod", "restart api --context prod"),
+            ("service update --image r/a:2 --publish-add 80 api", "update SERVICE --image IMAGE"),
+            ("update api --replicas 3", "scale api=3"),
+            ("update api web --image r/a:2", "update api --image r/a:2 && pinnace update web --image r/a:2"),
             ("service scale api=2", "scale api=2"),
-            ("restart api web", "redeploy api && pinnace redeploy web"),
+            ("restart api web", "restart api && pinnace restart web"),
             ("stop pg1 pg2", "scale pg1=0 pg2=0"),
             ("drain n1 n2", "node drain n1 n2"),
             ("rollout undo deployment/api -n shop", "rollback shop/api"),
             ("rollout undo api --to-revision=2", "rollback --help"),
             ("rollout status deployment api --timeout 5m", "wait api --timeout 5m"),
-            ("set image deployment/api app=r/a:2@sha256:1", "apply api --pin r/a:2@sha256:1"),
-            ("set image deploy/api app=r/a:2 -n shop", "apply shop/api --pin r/a:2"),
-            ("set image api r/a:2 --dry-run", "apply api --pin r/a:2 --dry-run"),
-            ("set image api a=r/a:2 b=r/b:2", "apply --help"),
+            ("set image deployment/api app=r/a:2@sha256:1", "update api --image r/a:2@sha256:1"),
+            ("set image deploy/api app=r/a:2 -n shop", "update shop/api --image r/a:2"),
+            ("set image api r/a:2 --dry-run", "update api --image r/a:2 --dry-run"),
+            ("set image api a=r/a:2 b=r/b:2", "update --help"),
             ("rollback shop 1", "rollback shop --release 1"),
             ("rollback --dry-run shop 12 -n shop", "rollback shop --release 12 --dry-run"),
             ("node update --availability drain n2", "node drain n2"),

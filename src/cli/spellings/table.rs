@@ -19,7 +19,7 @@ pub(super) enum Meaning {
 pub(super) type Edit = (&'static str, &'static str);
 
 pub(super) const OF_SERVICE: &[Edit] = &[
-    ("--image", "apply @ --pin %"),
+    ("--image", "update @ --image %"),
     ("--replicas", "scale @=%"),
     ("--env-add", "set @ --env-add %"),
     ("--env-rm", "set @ --env-rm %"),
@@ -27,7 +27,7 @@ pub(super) const OF_SERVICE: &[Edit] = &[
     ("--limit-cpu", "set @ --limit-cpu %"),
     ("--constraint-add", "set @ --constraint-add %"),
     ("--constraint-rm", "set @ --constraint-rm %"),
-    ("--force", "redeploy @"),
+    ("--force", "restart @"),
     ("--rollback", "rollback @"),
 ];
 
@@ -50,11 +50,12 @@ const REMOVE: &str =
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
 
 /// These begin like commands of pinnace, and count only if those cannot take their arguments.
-pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("apply @ --pin %");
+pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("update @ --image %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 
 pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy -c FILE STACK` deploys a stack file");
 pub(super) const EARLIER_LOGS: Meaning = Meaning::Advice("`pinnace logs SERVICE` has the lines of ended tasks too");
+pub(super) const RESTART_SEVERAL: Meaning = Meaning::Writes("restart @");
 pub(super) const SET_FLAGS: Meaning = Meaning::Updates(OF_SERVICE);
 pub(super) const SCALE_REPLICAS: Meaning = Meaning::Updates(&[("--replicas", "scale @=%")]);
 pub(super) const SET_SETTINGS: Meaning = Meaning::Advice(
@@ -63,7 +64,7 @@ pub(super) const SET_SETTINGS: Meaning = Meaning::Advice(
 
 pub(super) const OF_KUBECTL: Spellings = &[
     (&["get pods", "get pod", "get po", "get tasks"], Meaning::Runs("tasks")),
-    (&["get nodes", "get no"], Meaning::Runs("status --verbose")),
+    (&["get nodes", "get no"], Meaning::Runs("node ls")),
     (&["describe", "get node"], Meaning::Shows("why")),
     (&["get events"], Meaning::Runs("events")),
     (&["get releases"], Meaning::Runs("releases")),
@@ -83,18 +84,18 @@ pub(super) const OF_KUBECTL: Spellings = &[
     // It records what worked, and may start a probe.
     (&["rollout status"], Meaning::Writes("wait @")),
     (&["rollout undo"], Meaning::Writes("rollback @")),
-    (&["rollout restart"], Meaning::Writes("redeploy @")),
+    (&["rollout restart"], Meaning::Writes("restart @")),
     (
         &["rollout"],
         Meaning::Advice(
-            "`pinnace apply SERVICE --pin IMAGE --canary 1` holds an update after one task, and `pinnace resume SERVICE --continue` continues it",
+            "`pinnace update SERVICE --image IMAGE --canary 1` holds an update after one task, and `pinnace resume SERVICE --continue` continues it",
         ),
     ),
     (&["label node", "label nodes"], Meaning::Advice("`pinnace node label NODE KEY=VALUE` labels a node")),
     (&["edit", "patch", "label", "annotate", "expose", "replace"], Meaning::Advice(BY_FILE)),
     (
         &["delete pod", "delete pods", "delete po"],
-        Meaning::Advice("`pinnace redeploy SERVICE` replaces the tasks of a service"),
+        Meaning::Advice("`pinnace restart SERVICE` replaces the tasks of a service"),
     ),
     (&["delete"], Meaning::Advice(REMOVE)),
     (&["cordon", "node cordon"], Meaning::Writes("node pause @")),
@@ -106,7 +107,7 @@ pub(super) const OF_DOCKER: Spellings = &[
     (&["ps"], Meaning::Shows("tasks")),
     (&["ls", "list", "info", "services", "stacks", "system info"], Meaning::Runs("status")),
     (&["service ls", "service list"], Meaning::Runs("status")),
-    (&["nodes", "node ls", "node list"], Meaning::Runs("status --verbose")),
+    (&["nodes"], Meaning::Runs("node ls")),
     (&["stack ls", "stack list", "stack services", "container ls"], Meaning::Runs("status")),
     (&["service ps", "stack ps", "node ps"], Meaning::Runs("tasks")),
     (&["node inspect"], Meaning::Shows("why")),
@@ -116,11 +117,11 @@ pub(super) const OF_DOCKER: Spellings = &[
     (&["image inspect", "manifest inspect"], Meaning::Runs("inspect")),
     (&["images", "image ls"], Meaning::Runs("status")),
     (&["version", "-v"], Meaning::Runs("--version")),
-    (&["service update", "update"], Meaning::Updates(OF_SERVICE)),
+    (&["service update"], Meaning::Updates(OF_SERVICE)),
     (&["node update"], Meaning::Updates(OF_NODE)),
     (&["service rollback", "stack rollback", "undo"], Meaning::Writes("rollback @")),
     (&["service scale"], Meaning::Writes("scale @")),
-    (&["restart", "service restart", "stack restart"], Meaning::Writes("redeploy @")),
+    (&["service restart", "stack restart"], Meaning::Writes("restart @")),
     (&["stop", "service stop"], Meaning::Writes("scale @=0")),
     (&["start", "service start"], Meaning::Writes("scale @=start")),
     (&["drain"], Meaning::Writes("node drain @")),
@@ -153,10 +154,10 @@ pub(super) const OF_DOCKER: Spellings = &[
     (
         &["upgrade", "install"],
         Meaning::Advice(
-            "`pinnace deploy STACK -c FILE` deploys a stack file; `pinnace apply SERVICE --pin IMAGE:TAG` changes the image",
+            "`pinnace deploy STACK -c FILE` deploys a stack file; `pinnace update SERVICE --image IMAGE:TAG` changes the image",
         ),
     ),
-    (&["pin"], Meaning::Advice("`pinnace apply SERVICE --pin IMAGE:TAG` changes the image")),
+    (&["pin"], Meaning::Advice("`pinnace update SERVICE --image IMAGE:TAG` changes the image")),
     (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
     (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),

@@ -199,6 +199,12 @@ fn manual() -> std::io::Result<String> {
     clap_mangen::Man::new(command.clone()).render(&mut page)?;
     // The page of each verb is a part of this one.
     let mut text = String::from_utf8_lossy(&page).replace("pinnace\\-", "pinnace ").replace("(1)\n", "\n");
+    add_sections(&mut text, &command, "PINNACE")?;
+    Ok(text)
+}
+
+/// Adds a section for each subcommand of `command`, at any depth, with its options and examples.
+fn add_sections(text: &mut String, command: &Command, path: &str) -> std::io::Result<()> {
     for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help" && !verb.is_hide_set()) {
         let mut section = Vec::new();
         let man = clap_mangen::Man::new(verb.clone());
@@ -207,9 +213,15 @@ fn manual() -> std::io::Result<String> {
         man.render_options_section(&mut section)?;
         // One page: what is a section of a page of its own is a subsection here.
         let section = String::from_utf8_lossy(&section).replace(".SH ", ".SS ");
-        text.extend([".SH PINNACE ", &verb.get_name().to_uppercase(), "\n", &section]);
+        let path = format!("{path} {}", verb.get_name().to_uppercase());
+        text.extend([".SH ", &path, "\n", &section]);
+        if let Some(examples) = verb.get_before_help() {
+            let examples = examples.to_string().replace("Examples:\n", "").replace('-', "\\-");
+            text.extend([".SS EXAMPLES\n.nf\n", &examples, "\n.fi\n"]);
+        }
+        add_sections(text, verb, &path)?;
     }
-    Ok(text)
+    Ok(())
 }
 
 // Completion of images in the shell: the repositories that run in the swarm, then the tags of the typed one.
@@ -263,8 +275,8 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "top", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "refresh",
-            "deploy", "wait", "set", "rollback", "releases", "redeploy", "node", "scale", "record", "events", "report",
+            "status", "why", "top", "tasks", "outdated", "keep", "logs", "pins", "check", "plan", "update", "apply", "refresh",
+            "deploy", "wait", "set", "rollback", "releases", "restart", "node", "scale", "record", "events", "report",
             "history",
         ];
         assert_eq!(verbs, named);
@@ -277,6 +289,7 @@ mod tests {
             assert!(manual.contains(&format!(".SH PINNACE {}", verb.get_name().to_uppercase())), "{}", verb.get_name());
         }
         assert!(manual.contains("\\-\\-roll\\-back") && !manual.contains("(1)\n"));
+        assert!([".SH PINNACE NODE DRAIN", "\\-\\-via", "Exit codes"].iter().all(|part| manual.contains(part)));
     }
 
     #[test]

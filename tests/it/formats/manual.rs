@@ -11,7 +11,7 @@ use crate::support::listed_verbs;
 /// Returns the help of each command, by its words: `journal repair`.
 fn commands(path: &str) -> BTreeMap<String, String> {
     let program =
-        std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).args(path.split_whitespace()).arg("--help").output();
+        std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("help").args(path.split_whitespace()).output();
     let help = String::from_utf8(program.unwrap().stdout).unwrap();
     let verbs = listed_verbs(&help).into_iter();
     let mut all: BTreeMap<_, _> = verbs.flat_map(|verb| commands(format!("{path} {verb}").trim())).collect();

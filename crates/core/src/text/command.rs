@@ -129,7 +129,7 @@ impl Command {
     pub fn line(&self) -> String {
         let (verb, target, flags): (&str, Option<&String>, &[Flag]) = match self {
             Self::Status(target) => ("status", target.as_ref(), &[]),
-            Self::Nodes => ("status --verbose", None, &[]),
+            Self::Nodes => ("node ls", None, &[]),
             Self::AskPatroni => ("status --ask", None, &[]),
             Self::Why(target) | Self::WhyPending(target) => ("why", Some(target), &[]),
             Self::MeasureNodes(target) => return format!("pinnace why {} --all-nodes", quoted(target)),
@@ -149,12 +149,18 @@ impl Command {
             Self::WriteStackFile(stack) => return format!("pinnace pins {} --write FILE", quoted(stack)),
             Self::Deploy => ("deploy -c FILE STACK", None, &[]),
             Self::Plan(target, flags) => ("plan", Some(target), flags),
-            Self::Apply(target, flags) => ("apply", Some(target), flags),
+            Self::Apply(target, flags) => match &flags[..] {
+                // `update` is the documented form for a single image. Only `apply` takes `MEMBER=IMAGE`.
+                [Flag::Pin(image), rest @ ..] if !image.contains('=') => {
+                    (&format!("update {} --image {}", quoted(target), quoted(image)), None, rest)
+                }
+                _ => ("apply", Some(target), flags),
+            },
             Self::ApplyFile(file) => return format!("pinnace apply {}", quoted_path(file)),
             Self::Set(service, flags) => ("set", Some(service), flags),
             Self::Rollback(target, flags) => ("rollback", Some(target), flags),
             Self::Undo(change) => return format!("pinnace rollback {change}"),
-            Self::Redeploy(target, flags) => ("redeploy", Some(target), flags),
+            Self::Redeploy(target, flags) => ("restart", Some(target), flags),
             Self::Scale(service, count) => return format!("pinnace scale {}={count}", quoted(service)),
             Self::Wait(target, flags) => ("wait", Some(target), flags),
             Self::Resume(change, flags) => (&format!("resume {change}"), None, flags),
@@ -246,6 +252,13 @@ mod tests {
     fn a_limit_is_written_as_the_flag_takes_it() {
         let limits = [Flag::LimitMemory(512 << 20), Flag::LimitCpu(500_000_000), Flag::LimitCpu(10_000_000_000)];
         assert_eq!(limits.map(|flag| flag.to_string()), ["--limit-memory 512M", "--limit-cpu 0.5", "--limit-cpu 10"]);
+    }
+
+    #[test]
+    fn a_single_image_is_changed_with_update() {
+        let line = |pin: &str| Command::Apply("db".into(), vec![Flag::Pin(pin.into()), Flag::Unverified]).line();
+        assert_eq!(line("pg:17"), "pinnace update db --image pg:17 --unverified");
+        assert_eq!(line("n1=pg:17"), "pinnace apply db --pin n1=pg:17 --unverified");
     }
 
     #[test]

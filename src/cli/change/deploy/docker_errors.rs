@@ -37,9 +37,11 @@ pub(super) fn explain(writes: Result<StackWrites, StackError>, input: &StackInpu
             "install that helper, or remove it from `credsStore` and `credHelpers` in Docker's config.json",
         ),
         Err(StackError::Refused(why)) => {
-            // Docker does not say which line or variable it stumbled over.
-            let place = input.image_mistake().map(|mistake| format!("; {mistake}")).unwrap_or_default();
-            in_file(format!("Docker refuses the file: {why}{place}"))
+            // Docker names neither the file nor the variable that it stumbled over.
+            in_file(match &input.mistake {
+                Some(mistake) => format!("{mistake} (Docker reports: {why})"),
+                None => format!("Docker refuses {}: {why}", input.paths().join(" with ")),
+            })
         }
         Err(StackError::Engine(fault)) => fault.into(),
     })

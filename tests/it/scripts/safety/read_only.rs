@@ -80,7 +80,7 @@ fn changes(operator: &Operator) -> Vec<String> {
 
 #[tokio::test(start_paused = true)]
 async fn no_verb_changes_anything() {
-    let help = Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("--help").output().unwrap();
+    let help = Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("help").output().unwrap();
     let help = String::from_utf8(help.stdout).unwrap();
     let listed = crate::support::listed_verbs(&help);
     assert!(listed.len() > WITHOUT_SWARM.len(), "{help}");
@@ -104,7 +104,8 @@ const CHANGING: &[(&[&str], &[&str])] = &[
     (&[], &["apply", "shop", "--pin", "a=r.example:5000/app:2"]),
     (&["plan", "shop", "--pin", "a=r.example:5000/app:2", "--out", "FILE"], &["apply", "FILE"]),
     (&["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack", "--settle", "0"], &["rollback", "shop"]),
-    (&[], &["redeploy", "shop"]),
+    (&[], &["update", "shop_a", "--image", "r.example:5000/app:2"]),
+    (&[], &["restart", "shop"]),
     (&[], &["scale", "shop_a=3"]),
     (&[], &["set", "shop_a", "--env-add", "A=1"]),
     (&[], &["node", "label", "node-3", "disk=ssd"]),
