@@ -24,6 +24,6 @@ pub(crate) fn note_file(model: &mut Model, path: &str) {
     let Some(mut notice) = model.notice.take_if(|notice| *notice == sent) else { return };
     model.messages.pop_back_if(|last| last.text == notice.text);
     // A terminal may drop the text without a word, so the place where it is for certain must not be cut off.
-    notice.text = format!("copied, also to {path}: {}", sanitize::clean(&what));
+    notice.text = format!("copied, and saved to {path}: {}", sanitize::clean(&what));
     model.note(notice);
 }

@@ -273,8 +273,9 @@ pub(crate) fn state_is(state: HealthState, wanted: &str) -> bool {
 }
 
 /// Returns whether the typed text is a prefix of the badge's label, with a `-` for each blank: `tag-moved`.
+/// `tag-only` is another name for `no-digest`.
 pub(crate) fn badge_is(badge: Badge, wanted: &str) -> bool {
-    badge.label().replace(' ', "-").starts_with(wanted)
+    badge.label().replace(' ', "-").starts_with(wanted) || (badge == Badge::ByTag && "tag-only".starts_with(wanted))
 }
 
 pub(crate) fn label_is(service: &Service, wanted: &str) -> bool {
@@ -367,7 +368,8 @@ mod tests {
             ("state:", true),
             ("!", true),
             ("web:1.31", true),
-            ("tag only", true),
+            ("no digest", true),
+            ("state:no-digest", true),
             ("state:tag-only", true),
             ("state:drift", true),
             ("state:tag-moved", false),

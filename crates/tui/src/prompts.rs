@@ -76,14 +76,14 @@ impl FooterInputPurpose {
         let confirm = keymap.name_keys(KeyContext::FooterInput, Action::Open);
         match self {
             Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v".into()),
-            Self::Reason => ("reason ", format!("shown in the history; press {confirm} to keep it")),
-            Self::ReasonFor(_) => ("reason ", format!("protected: type why, and press {confirm} to continue")),
+            Self::Reason => ("reason ", format!("shown in the history; press {confirm} to save")),
+            Self::ReasonFor(_) => ("reason ", format!("protected: type a reason, and press {confirm} to continue")),
             // The footer's hint names the cluster.
             Self::ClusterName(_) => ("cluster ", String::new()),
             Self::Replicas => ("replicas ", format!("a number, +N or -N, then {confirm}; 0 stops the service")),
             Self::NodeLabel => ("label ", format!("KEY=VALUE, then {confirm} for the plan")),
             Self::LogFilter => {
-                ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr".into())
+                ("only lines with ", "!text hides matching lines; lines marked ! are from stderr".into())
             }
             Self::LogSearch => {
                 let next = keymap.name_keys(KeyContext::Logs, Action::NextMatch);

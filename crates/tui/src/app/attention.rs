@@ -26,7 +26,7 @@ pub fn window_title(state: &State) -> Option<String> {
             let (steps, all) = (&change.progress.steps, change.plan.steps.len());
             let done = steps.iter().filter(|step| step.state == StepState::Done).count();
             match change.progress.asking {
-                Some(_) => format!("? {group} waits for your answer"),
+                Some(_) => format!("? {group} needs your answer"),
                 None => format!("▶ {group} {done}/{all}"),
             }
         }

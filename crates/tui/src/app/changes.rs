@@ -61,7 +61,7 @@ fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
         // Another change of the group may be on the screen.
         let own = state.model.clusters.iter().find_map(|(_, cluster)| find(&cluster.local_changes, id));
         let title = own.map(|change| change.plan.short_title()).unwrap_or_default();
-        state.model.say(Severity::Info, format!("the change of {group} ended: {}", clean(text)), title);
+        state.model.say(Severity::Info, format!("the change to {group} ended: {}", clean(text)), title);
     }
 }
 
@@ -89,7 +89,7 @@ pub(super) fn take(
     let name = state.model.name_of(cluster, &group);
     if let ChangeEventKind::Ended { state: outcome, .. } = &event.kind {
         over(state, &id, &name, outcome.label());
-        attention::call(&state.model, format!("the change of {name} ended: {}", outcome.label()), effects);
+        attention::call(&state.model, format!("the change to {name} ended: {}", outcome.label()), effects);
     }
     if done {
         drop_applied_draft(state, cluster, &group, effects);
@@ -97,10 +97,13 @@ pub(super) fn take(
     if put {
         // What was said before is about a change that asked nothing.
         state.model.notice = None;
-        let text = format!("the change of {name} waits for your answer");
+        let text = format!("the change to {name} needs your answer");
         attention::call(&state.model, text.clone(), effects);
         if !is_on_screen(state, &id) {
-            let hint = format!("press {} on its group to open it", state.model.key(KeyContext::Fleet, Action::History));
+            let hint = format!(
+                "select it and press {} to open the change",
+                state.model.key(KeyContext::Fleet, Action::History)
+            );
             state.model.say(Severity::Warning, text, hint);
         }
     }
@@ -136,7 +139,7 @@ pub(super) fn settle_question(state: &mut State) {
     };
     if is_moot {
         state.set_dialog(None);
-        state.model.say(Severity::Info, "the change continued or ended; no answer is needed any more", "");
+        state.model.say(Severity::Info, "the change has continued or ended, and no longer needs an answer", "");
     }
 }
 

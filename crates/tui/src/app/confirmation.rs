@@ -82,7 +82,7 @@ pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
         }
         (Some(OpenScreen::Usage(screen)), ActionToConfirm::StartSampler) => {
             effects.push(Effect::StartSampler { cluster: screen.cluster });
-            state.model.say(Severity::Info, "each node is listed as soon as its sampler answers", "");
+            state.model.say(Severity::Info, "each node appears as soon as its first measurement arrives", "");
         }
         _ => {}
     }
@@ -141,7 +141,7 @@ pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
     let name = clean(&state.model.clusters[cluster].name);
     let text = format!("cluster {name} is protected: a change needs a reason");
     let key = state.model.key(KeyContext::FooterInput, Action::Open);
-    state.model.say(Severity::Info, text, format!("type it, and press {key}: then the cluster's name is asked for"));
+    state.model.say(Severity::Info, text, format!("type the reason and press {key}, then confirm the cluster's name"));
     input_line::open(state, FooterInputPurpose::ReasonFor(what), None);
     true
 }
@@ -165,7 +165,8 @@ pub(super) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, e
     let unnamed = clusters_to_name(state, what);
     if unnamed.contains(&cluster) {
         let text = format!("not confirmed: the name of this cluster is {}", clean(&name));
-        let hint = format!("type it, or press {} to cancel", state.model.key(KeyContext::FooterInput, Action::Back));
+        let hint =
+            format!("type that name, or press {} to cancel", state.model.key(KeyContext::FooterInput, Action::Back));
         state.model.say(Severity::Warning, text, hint);
         return ask_name(state, cluster, what);
     }

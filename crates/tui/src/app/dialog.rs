@@ -192,8 +192,8 @@ fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
 fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>) -> Result<(), String> {
     // A service that vanished meanwhile would leave its number to the next one in the list.
     if input.services != input_line::scaled_services(state) {
-        let hint = "look at the selection, and type the number again";
-        state.model.say(Severity::Warning, "not planned: the selected services changed meanwhile", hint);
+        let hint = "check the selection, and type the number again";
+        state.model.say(Severity::Warning, "not planned: the selection changed while you were typing", hint);
         return Ok(());
     }
     let intent = if marked_actions::has_marks(&state.model, &state.fleet) {

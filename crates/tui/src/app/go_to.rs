@@ -46,7 +46,7 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     }
     let depth = state.screens.len();
     if !go(state, target, effects) {
-        state.model.say(Severity::Warning, "it no longer exists", "");
+        state.model.say(Severity::Warning, "that item no longer exists", "");
     }
     if state.screens.len() > depth {
         state.closed.clear();

@@ -52,7 +52,7 @@ impl GroupQueue {
         let name = self.queue.entries()[at].name();
         let changes = &model.clusters[self.screens[at].cluster].local_changes;
         let Some(change) = changes.iter().rev().find(|change| self.is_current(change)) else {
-            self.queue.refuse(at, "it is not known any more".to_owned());
+            self.queue.refuse(at, "the console lost track of the change".to_owned());
             return true;
         };
         match &change.stage {
@@ -68,7 +68,7 @@ impl GroupQueue {
         if self.is_stopped {
             self.queue.stop(format!("you stopped after {name}"));
         } else if self.screens[at].stepping == PauseMode::On {
-            self.queue.stop(format!("paused after {name}, as you chose for each step"));
+            self.queue.stop(format!("paused after {name}, because you chose to pause after each step"));
         }
         true
     }
@@ -253,7 +253,7 @@ pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> 
 /// Describes the plans that would not be applied if the console ended now; `None` without any.
 pub(super) fn left_by_quitting(state: &State) -> Option<String> {
     let waiting: Vec<&Entry> = state.queues.iter().flat_map(GroupQueue::waiting).collect();
-    let what = if waiting.first()?.plan.refresh { "The other updates" } else { "The plans of other groups" };
+    let what = if waiting.first()?.plan.refresh { "The other updates" } else { "The remaining plans" };
     let names: Vec<String> = waiting.into_iter().map(Entry::name).collect();
     Some(format!("{what} would not be applied: {}.", names.join(", ")))
 }
@@ -265,7 +265,7 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
         return vec![change];
     }
     let first = if is_unit_in_work(&state.model) { "pinnace finishes the current step first. " } else { "" };
-    let resume = format!("{first}Any manager can resume the change later.");
+    let resume = format!("{first}You can resume the change later from any manager.");
     [change, resume].into_iter().chain(left).collect()
 }
 

@@ -15,7 +15,7 @@ use crate::model::clusters::ClusterId;
 use crate::msg::Effect;
 use crate::prompts::{Copyable, TextDialog};
 
-const TITLE: &str = "handover";
+const TITLE: &str = "report";
 /// The longest wait for records and charts; a change without one is told by its summary.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(3);
 

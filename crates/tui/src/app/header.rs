@@ -203,7 +203,7 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     let (free, between) = (pen.room(), width(" · "));
     let key = state.model.config.keymap.keys_for(state.screen_context(), Action::Details);
     let key = key.filter(|_| width(&banner.text) + between + width(&banner.hint) > free);
-    let more = key.map(|key| format!("{key} shows all")).unwrap_or_default();
+    let more = key.map(|key| format!("press {key} for more")).unwrap_or_default();
     if more.is_empty() {
         pen.put(StyleRole::Error, &banner.text);
         if !banner.hint.is_empty() {
@@ -275,7 +275,7 @@ fn awaited(model: &Model) -> Option<String> {
     // What is wrong needs the room of a narrow terminal.
     let (host, since) = model.cluster().facts.awaited().filter(|_| model.has_lists())?;
     let seconds = model.now.since(since).as_secs();
-    (seconds > 0).then(|| format!("asking {} {seconds} s", middle(&clean(&host), 24)))
+    (seconds > 0).then(|| format!("waiting for {} {seconds} s", middle(&clean(&host), 24)))
 }
 
 /// Describes the connection to the swarm, and the age of the data if it is not live.
@@ -288,7 +288,7 @@ fn link(model: &Model) -> (String, StyleRole) {
     match (&world.link, world.heard) {
         // Events still arrive at once, but none tells that a task crashed.
         (ConnectionState::Live, _) if !model.reads_closely(model.cluster()) => {
-            (format!("read each minute {clock}"), StyleRole::Dim)
+            (format!("polled every minute {clock}"), StyleRole::Dim)
         }
         (ConnectionState::Live, _) => (format!("live {clock}"), StyleRole::Dim),
         (ConnectionState::Closed, _) => ("not connected".to_owned(), StyleRole::Dim),

@@ -26,7 +26,7 @@ impl LeftChanges {
         // A change that waits for an answer has no such step, unless it is stuck.
         let is_in_work = |change: &LocalChange| matches!(change.progress.asking, None | Some(Question::Stuck { .. }));
         let all = self.found(state).filter(|(_, _, change)| is_in_work(change));
-        all.map(|(_, name, _)| format!("finishing the current step of the change of {name} …")).collect()
+        all.map(|(_, name, _)| format!("finishing the current step of the change to {name} …")).collect()
     }
 
     /// Returns how each change ended, with the command that continues it if it is unfinished. The swarm of the demo ends with
@@ -51,20 +51,20 @@ impl LeftChanges {
 
 fn outcome(name: &str, change: &LocalChange, is_demo: bool) -> String {
     if let Some((state, _)) = &change.progress.ended {
-        return format!("the change of {name} ended: {}", state.label());
+        return format!("the change to {name} ended: {}", state.label());
     }
     if let Some(why) = &change.progress.lost {
-        return format!("another pinnace has the change of {name} now: {}", clean(why));
+        return format!("another pinnace process took over the change to {name}: {}", clean(why));
     }
     match (&change.stage, change.change()) {
-        (ChangeStage::Refused { why, .. }, _) => format!("the change of {name} did not start: {}", clean(why)),
-        (_, Some(_)) if is_demo => format!("the change of {name} is unfinished, and ends with the demo"),
+        (ChangeStage::Refused { why, .. }, _) => format!("the change to {name} did not start: {}", clean(why)),
+        (_, Some(_)) if is_demo => format!("the change to {name} is unfinished, and ends with the demo"),
         (_, Some(_)) => {
             let resume = Command::Resume(change.plan.change_name(), Vec::new());
-            format!("the change of {name} is unfinished; continue with {resume}")
+            format!("the change to {name} is unfinished; continue with {resume}")
         }
         (_, None) => {
-            format!("it is not known whether the change of {name} started; look at {}", Command::History(None))
+            format!("the change to {name} may or may not have started; check {}", Command::History(None))
         }
     }
 }

@@ -364,7 +364,7 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
         key.map(|key| text.replace("KEY", &key.to_string())).unwrap_or_default()
     };
     match reason {
-        Unavailable::ShownJustNow => return press(refused, "read it, then press KEY again"),
+        Unavailable::ShownJustNow => return press(refused, "read the screen, then press KEY again"),
         Unavailable::MarksGone => return press(Action::ClearFilter, "press KEY to clear the marks"),
         Unavailable::NoDrift if !state.model.cluster().drifted.is_empty() => {
             return press(Action::Filter, "press KEY and type drift to see what has drifted");
@@ -423,8 +423,8 @@ fn quit(state: &mut State, effects: &mut Vec<Effect>) {
 /// Gives the terminal back to the shell, unless that would stop a change.
 fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     if changes::at_work_told(state).is_some() {
-        let hint = "wait for it to finish, or open it from its group (`h`) and detach it (`x`)";
-        state.model.say(Severity::Warning, "not suspended: the running change would stop with the console", hint);
+        let hint = "wait for the change to finish, or open it (`h`) and detach (`x`)";
+        state.model.say(Severity::Warning, "not suspended: that would also stop the running change", hint);
         return;
     }
     effects.push(Effect::Suspend);
@@ -442,7 +442,7 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
                 lines.extend(fix.text.lines().map(str::to_owned));
                 let title = "how to apply the permanent fix".to_owned();
                 state.set_dialog(Some(Dialog::Detail(TextDialog::new(title, lines))));
-                hint.insert_str(0, "merge it into the database's full spec; ");
+                hint.insert_str(0, "merge the fix into the database's full spec; ");
             }
             copy_named(&mut state.model, &fix.text, &fix.describe(), &hint, effects);
         }

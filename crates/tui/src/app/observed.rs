@@ -128,11 +128,11 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
             Some((Some(why), _)) => state.model.say(
                 Severity::Warning,
                 format!("Patroni cannot be reached: {why}"),
-                "name its port in the label `pinnace.patroni`",
+                "set Patroni's port in the label `pinnace.patroni`",
             ),
             Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no Patroni member answered", ""),
             Some((None, source)) => {
-                state.model.say(Severity::Info, format!("Patroni answered, by {}", source.label()), "");
+                state.model.say(Severity::Info, format!("Patroni answered (via {})", source.label()), "");
             }
         }
     }

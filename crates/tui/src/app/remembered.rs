@@ -71,8 +71,12 @@ impl RememberedLayout {
             !is_named && !state.model.all_clusters && *first == self.opened_on && *last != ClusterId::FIRST
         }) {
             jump_to_cluster(&mut state.model, &mut state.fleet, last);
-            let text = format!("{} is shown again, as in the last session", self.cluster);
-            state.model.say(Severity::Info, text, format!("`--context` or the cluster pane opens {}", self.opened_on));
+            let text = format!("showing {}, as in your last session", self.cluster);
+            state.model.say(
+                Severity::Info,
+                text,
+                format!("use `--context` or the cluster list to open {}", self.opened_on),
+            );
         }
         state.remembered = Self::of(state);
     }

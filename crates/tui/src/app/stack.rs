@@ -171,7 +171,7 @@ pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     if let Some(OpenScreen::Plan(plan)) = state.screens.last()
         && plan.each().map(|plan| (plan.cluster, &plan.goal)).eq(goals.iter().map(|(cluster, goal)| (*cluster, goal)))
     {
-        return state.model.say(Severity::Info, "this is that plan", "");
+        return state.model.say(Severity::Info, "that plan is already open", "");
     }
     if let Some(plan) = PlanState::open(&mut state.model, goals) {
         state.push(OpenScreen::Plan(Box::new(plan)));

@@ -37,7 +37,7 @@ pub(super) fn toggle(model: &mut Model) {
     tour.away = !tour.away;
     if tour.away {
         let key = model.key(model.focus.screen, Action::Tour);
-        model.say(Severity::Info, "the tour is hidden", format!("{key} shows it again"));
+        model.say(Severity::Info, "the tour is hidden", format!("press {key} to show it again"));
     }
 }
 
@@ -69,7 +69,7 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
     let tour = state.model.tour.as_ref()?;
     let Some(step) = tour.next() else {
         let (action, text) = match (state.model.all_clusters, state.screens.is_empty()) {
-            (true, _) => (Action::Tour, "try anything; it all ends with the demo"),
+            (true, _) => (Action::Tour, "try anything; the demo changes nothing real"),
             (false, true) => (Action::AllClusters, "the other clusters have databases"),
             (false, false) => (way_out(state), "there is more to fix in the list"),
         };

@@ -254,7 +254,7 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
                 _ if !alone => press(state, key, effects),
                 Some(c) => {
                     let find = state.model.config.keymap.keys_for(context, Action::Palette);
-                    let hint = find.map(|find| format!("{find} finds every command")).unwrap_or_default();
+                    let hint = find.map(|find| format!("press {find} to search all commands")).unwrap_or_default();
                     state.model.say(Severity::Info, format!("{c} does nothing here"), hint);
                 }
                 None => {}
@@ -351,7 +351,7 @@ fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
         let (screen, model) = state.top_mut();
         screen.refresh(model);
     }
-    let text = format!("{host} is used as {user} until this console ends");
+    let text = format!("logged in to {host} as {user} until you quit");
     state.model.say(Severity::Info, text, "the password is never written to disk");
 }
 

@@ -73,7 +73,10 @@ pub fn reveal(frame: &mut Frame<'_>, state: &State, values: &[ShownValues]) {
 }
 
 fn too_small(frame: &mut Frame<'_>, all: Rect, theme: &Theme) {
-    let text = format!("pinnace needs {}x{}, this is {}x{}", LEAST.width, LEAST.height, all.width, all.height);
+    let text = format!(
+        "pinnace needs a terminal of {}x{}; this one is {}x{}",
+        LEAST.width, LEAST.height, all.width, all.height
+    );
     for (row, part) in wrapped(&text, usize::from(all.width)).into_iter().enumerate() {
         line_builder::draw(frame, all, row, &Line::styled(part, theme.style(StyleRole::Text)));
     }

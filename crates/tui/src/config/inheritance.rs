@@ -56,7 +56,7 @@ impl<'t> FileCatalog<'t> {
             let message = if layers.iter().any(|layer| layer.text == *parent) {
                 format!("`{}` inherits from itself in a cycle", text.name())
             } else if layers.len() >= DEEPEST {
-                format!("`{name}` inherits from more than {DEEPEST} files in a row")
+                format!("`{name}` has more than {DEEPEST} levels of inheritance")
             } else {
                 continue;
             };

@@ -33,7 +33,7 @@ pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model,
     let (label, hint) = input.what.words(&model.config.keymap);
     // Only the fleet's filter knows fields.
     let is_plain = input.what == FooterInputPurpose::Filter && !model.is_at_home();
-    let hint = if is_plain { "words that the rows must have; a ! before a word hides them" } else { &hint };
+    let hint = if is_plain { "type words to match; !word hides the rows that match" } else { &hint };
     let named = matches!(input.what, FooterInputPurpose::ClusterName(_)).then(|| clean(&model.cluster().name));
     let named = named.map(|name| {
         format!("protected: type {name}, and press {} to continue", model.key(KeyContext::FooterInput, Action::Open))

@@ -125,10 +125,10 @@ impl LoginForm {
     /// Returns the first field that is not valid, and the reason.
     pub(crate) fn taken(&self) -> Result<(String, String, Redacted), (LoginField, &'static str)> {
         let host = host_of(self.host.text())
-            .ok_or((LoginField::Host, "a registry is `host` or `host:port`, such as ghcr.io"))?;
+            .ok_or((LoginField::Host, "enter the registry as `host` or `host:port`, such as ghcr.io"))?;
         let user = self.user.text().trim();
         if user.is_empty() {
-            return Err((LoginField::User, "the user is missing"));
+            return Err((LoginField::User, "enter a user name"));
         }
         // A user with a `:` would end there on the wire (RFC 7617).
         if user.contains(':') {
@@ -136,7 +136,7 @@ impl LoginForm {
         }
         let password = self.password.hidden();
         if password.reveal().is_empty() {
-            return Err((LoginField::Password, "the password is missing"));
+            return Err((LoginField::Password, "enter a password"));
         }
         Ok((host, user.to_owned(), password))
     }
@@ -188,7 +188,7 @@ const CELLS: usize = 56;
 const LABEL: usize = 10;
 
 /// The note shown below the fields.
-const KEPT: &str = "Kept in memory until this console ends; never written to disk.";
+const KEPT: &str = "Kept in memory until you quit; never written to disk.";
 
 /// Draws the form.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, form: &LoginForm) {

@@ -26,12 +26,12 @@ impl LoginCheck {
     pub(crate) fn begin(model: &Model, cluster: ClusterId, id: &ServiceId, effects: &mut Vec<Effect>) -> Option<Self> {
         let service = model.clusters[cluster].world.services.get(id)?;
         effects.push(Effect::ProposeHotfix { cluster, service: id.clone(), edits: vec![Hotfix::SendLogin] });
-        let title = format!("registry login of {}", clean(&service.name));
+        let title = format!("registry credentials of {}", clean(&service.name));
         Some(Self { cluster, group: GroupKey::of(service), service: id.clone(), title })
     }
 
     pub(crate) fn waiting(&self) -> TextDialog {
-        TextDialog::new(self.title.clone(), vec!["trying your login at the registry …".to_owned()])
+        TextDialog::new(self.title.clone(), vec!["checking your credentials with the registry …".to_owned()])
     }
 
     pub(crate) fn refused(&self, model: &Model, problem: &Problem) -> TextDialog {

@@ -45,11 +45,11 @@ pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
 /// Returns the item that sets a label, and one for the removal of each label that the node has.
 fn label_items(node: &Node) -> Vec<PickerItem> {
     let item = |pick, name, help| PickerItem { pick, name, help, why_not: None };
-    let help = "Sets a label; the plan says which tasks start or stop.";
+    let help = "Sets a label. The plan shows which tasks start or stop.";
     let mut items = vec![item(PickerChoice::SetLabel(node.id.clone()), "label".to_owned(), help.to_owned())];
     for (key, value) in &node.labels {
         if let Ok(labels) = NodeLabels::read(&[], &[key]) {
-            let help = format!("Takes the label {} away.", middle(&format!("{key}={value}"), 40));
+            let help = format!("Removes the label {}.", middle(&format!("{key}={value}"), 40));
             items.push(item(PickerChoice::RemoveLabel(node.id.clone(), labels), "unlabel".to_owned(), help));
         }
     }
@@ -68,7 +68,11 @@ pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
         return None;
     }
     let first = nodes.first().map(|node| present(node, action)).unwrap_or_default();
-    Some(if nodes.len() == 1 { format!("already {first}") } else { "all of them are already".to_owned() })
+    Some(if nodes.len() == 1 {
+        format!("already {first}")
+    } else {
+        "all marked nodes are already in that state".to_owned()
+    })
 }
 
 /// Describes what a node is that needs this action no more.

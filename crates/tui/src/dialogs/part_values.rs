@@ -59,7 +59,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
     let inner = window(frame, area, model, &title, (usize::MAX, usize::MAX));
     let (room, height) = (usize::from(inner.width), usize::from(inner.height));
     let note = match &dialog.read {
-        None => Some((StyleRole::Waiting, "reading them from the engine …".to_owned())),
+        None => Some((StyleRole::Waiting, "reading the values from Docker …".to_owned())),
         Some(Err(why)) => Some((StyleRole::Failing, clean(why))),
         Some(Ok(())) => None,
     };
@@ -94,7 +94,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
         shown += 1;
     }
     if shown < dialog.parts.len() {
-        let text = format!("parts {} to {} of {}", dialog.top + 1, dialog.top + shown, dialog.parts.len());
+        let text = format!("settings {} to {} of {}", dialog.top + 1, dialog.top + shown, dialog.parts.len());
         lines.push(plain_line(theme, room, 0, StyleRole::Key, &text));
     }
     draw_lines(frame, inner, 0, &lines);
@@ -106,7 +106,7 @@ pub(super) fn pieces(text: &str, cells: usize, most: usize) -> Vec<String> {
     if pieces.len() > most {
         let more = pieces.len() - most + 1;
         pieces.truncate(most - 1);
-        pieces.push(format!("… {more} more lines, which a larger terminal shows"));
+        pieces.push(format!("… {more} more lines; enlarge the terminal to see them"));
     }
     pieces
 }

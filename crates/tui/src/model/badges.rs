@@ -64,7 +64,7 @@ impl Badge {
             Self::RolledBack => "rolled back",
             Self::Restarted => "restarted",
             Self::Recovered => "recovered",
-            Self::ByTag => "tag only",
+            Self::ByTag => "no digest",
         }
     }
 
@@ -72,8 +72,8 @@ impl Badge {
     pub(crate) fn news(self) -> Option<&'static str> {
         match self {
             Self::Paused => Some("update paused"),
-            Self::Returned => Some("a rolled-back version has returned"),
-            Self::Drifted => Some("drift from its pin"),
+            Self::Returned => Some("a rolled-back version was deployed again"),
+            Self::Drifted => Some("drift: differs from its pinned image"),
             Self::Gone => Some("image not found"),
             Self::RolledBack => Some("update rolled back"),
             Self::Restarted => Some("a task restarted"),
@@ -86,10 +86,10 @@ impl Badge {
     pub fn describe(self) -> Option<&'static str> {
         match self {
             Self::Gone => Some("no longer in the registry"),
-            Self::TagMoved => Some("the registry has another build of it now"),
+            Self::TagMoved => Some("the tag now points to a new digest"),
             Self::TagRemoved => Some("the image itself is still in the registry"),
-            Self::BaseOld => Some("its base image has a newer build"),
-            Self::ByTag => Some("a restart may update it"),
+            Self::BaseOld => Some("a newer build of the base image exists"),
+            Self::ByTag => Some("a restart may pull a different build of this tag"),
             Self::Paused | Self::Returned | Self::Drifted | Self::RolledBack | Self::Restarted | Self::Recovered => {
                 None
             }

@@ -72,13 +72,13 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
         return limit;
     }
     if let Some(fault) = cluster.world.journal_fault() {
-        let text = format!("changes, pins and drift are not known: {}", clean(&fault.why));
+        let text = format!("cannot read changes, pins or drift: {}", clean(&fault.why));
         return Some(Banner { text, hint: clean(&fault.hint), cause: clean(&fault.why) });
     }
     let missing: Vec<String> = cluster.world.unreadable().collect();
     if !missing.is_empty() {
         let text = format!("{}: this screen is incomplete", missing.join(", "));
-        let hint = "compare with `docker service ls` and `docker node ls`; a newer pinnace may understand them";
+        let hint = "compare with `docker service ls` and `docker node ls`; upgrading pinnace may help";
         return Some(Banner { cause: text.clone(), text, hint: hint.to_owned() });
     }
     let Some((host, outage)) = cluster.recorder.registries.outage() else {
@@ -88,7 +88,8 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let since = outage.since.clock(model.offset);
     Some(Banner {
         text: format!("unreachable from here since {}{earlier}: {}", &since[..5], clean(host)),
-        hint: "restarts and deploys may hang; images pinned by digest start where they are cached".to_owned(),
+        hint: "restarts and deploys may hang; images pinned by digest still start on nodes that have them cached"
+            .to_owned(),
         cause: clean(&outage.why),
     })
 }
@@ -96,8 +97,8 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
 fn lost_releases(world: &World) -> Option<Banner> {
     let loss = world.release_loss()?;
     let hint = match loss {
-        ReleaseLoss::Key => Command::Releases(None) + " says what to do",
-        ReleaseLoss::Releases(_) => Command::Record + " stores what works now",
+        ReleaseLoss::Key => Command::Releases(None) + " shows what to do",
+        ReleaseLoss::Releases(_) => Command::Record + " records a new release",
     };
     Some(Banner { text: loss.describe(), hint: hint.into(), cause: loss.describe() })
 }

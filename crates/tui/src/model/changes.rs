@@ -205,14 +205,14 @@ impl FailedTaskLogs {
 /// Describes an unfinished change in one line, for the row of its group.
 pub fn describe(entry: &ChangeEntry) -> String {
     if entry.ticket.is_foreign() {
-        return "unfinished change of a newer pinnace; update this one".to_owned();
+        return "unfinished change by a newer pinnace; upgrade pinnace to open it".to_owned();
     }
     let labels = &entry.ticket.labels;
 
     let by = operator_name(&labels.by);
     match entry.owner {
         OwnerState::Released => format!("change {} is unfinished", entry.ticket.name()),
-        OwnerState::Overdue | OwnerState::Unresponsive => format!("unfinished, owner {by} unresponsive"),
+        OwnerState::Overdue | OwnerState::Unresponsive => format!("unfinished change: {by} is not responding"),
         OwnerState::Owned => {
             if let Some(question) = labels.question() {
                 return format!("change by {by} waits for an answer: {}", clean(&question.text));
@@ -236,22 +236,26 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
     let by = clean(&entry.ticket.labels.by);
     let question = entry.ticket.labels.question().map(|open| clean(&open.text));
     match entry.owner {
-        _ if entry.ticket.held_unit().is_some() => (format!("Held by {by}{begun}."), Some("Its first tasks are new, and the others wait. Any operator may decide:".to_owned())),
+        _ if entry.ticket.held_unit().is_some() => (
+            format!("Held by {by}{begun}."),
+            Some("The canary tasks are updated; the rest are waiting. Any operator can decide:".to_owned()),
+        ),
         OwnerState::Released => {
-            (format!("Detached by {by}{begun}."), question.map(|asked| format!("It stopped: {asked}.")))
+            (format!("Detached by {by}{begun}."), question.map(|asked| format!("The change stopped: {asked}.")))
         }
         OwnerState::Overdue | OwnerState::Unresponsive => (
             format!("Owner unresponsive: {by}{begun}."),
             Some(
-                "It may have ended, or no write of it was answered. If it still runs, taking the change over stops it there."
+                "The owner's pinnace may have exited or lost its connection. If it is still running, \
+                 taking over stops it."
                     .to_owned(),
             ),
         ),
         OwnerState::Owned => (
             format!("In progress, owned by {by}{begun}."),
             Some(match question {
-                Some(asked) => format!("It waits for an answer there: {asked}."),
-                None => "Nothing is needed here. If you take the change over, it stops there:".to_owned(),
+                Some(asked) => format!("The change is waiting for its owner to answer: {asked}."),
+                None => "No action is needed. If you take over, the owner stops running the change:".to_owned(),
             }),
         ),
     }
@@ -260,10 +264,8 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
 /// Describes what the takeover of a change waits for, and until when.
 pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
-        return "Taking the change over: journaling that this console has it now".to_owned();
+        return "Taking over the change: recording the new owner in the journal".to_owned();
     };
     let (by, most) = (clean(&entry.ticket.labels.by), STILL.as_secs());
-    format!(
-        "Waiting for a sign of life from {by}, who may still run this change; after {most} s without one, it is yours"
-    )
+    format!("Checking whether {by} is still running this change; you take over after {most} s without a response")
 }

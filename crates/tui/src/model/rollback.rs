@@ -54,7 +54,7 @@ impl RollbackTargetSummary {
             Some(parts) if parts.with_image => {
                 format!("{verb} to {}{note}, and undo {}.", self.image, join_names(&parts.names, 3))
             }
-            Some(parts) => format!("Undo the change of {}.", join_names(&parts.names, 3)),
+            Some(parts) => format!("Undo the change to {}.", join_names(&parts.names, 3)),
         }
     }
 }
@@ -124,7 +124,7 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
     let past = evidence(world, service, &way.editable_fields.image);
     let ago = match way.at {
         _ if let CandidateSource::Release(number) = way.source => format!("from release {number}"),
-        _ if past.in_sibling => "runs in another db node".to_owned(),
+        _ if past.in_sibling => "runs on another db node".to_owned(),
         // The task itself tells when it ended; a change only tells when its image replaced this one.
         Some(at) if way.source == CandidateSource::OldTask => format!("ran until {} ago", age(now.since(at))),
         Some(at) => format!("replaced {} ago", age(now.since(at))),

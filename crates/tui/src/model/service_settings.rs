@@ -77,7 +77,7 @@ fn update_order(service: &Service) -> String {
         count => format!("{count} at a time"),
     };
     let order = if policy.start_first { "start-first" } else { "stop-first" };
-    let says = if policy.explicit { "" } else { " (engine defaults)" };
+    let says = if policy.explicit { "" } else { " (Docker defaults)" };
     format!("{at_once}, {order}{says}")
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn dangers(service: &Service) -> Vec<String> {
     }
     if let Some(start) = service.health_start.filter(|start| *start > policy.monitor) {
         let (start, monitor) = (seconds(start), seconds(policy.monitor));
-        dangers.push(format!("a health check may first fail after {start}; the engine monitors for {monitor}"));
+        dangers.push(format!("the health check may first fail after {start}, but Docker monitors only {monitor}"));
     }
     dangers
 }
@@ -130,7 +130,7 @@ pub(crate) fn spec_names(world: &World, service: &Service) -> Vec<(&'static str,
     let network = |id: &str| match world.network_name(id) {
         Some(Some(name)) => name.to_owned(),
         Some(None) => format!("{id} (gone)"),
-        None => "reading its name …".to_owned(),
+        None => "loading …".to_owned(),
     };
     let all = [
         (

@@ -21,7 +21,7 @@ pub(crate) fn of_selection(model: &Model, selection: &Selection<'_>) -> Result<V
     }
     // The names of its nodes may be those of real machines.
     if model.tour.is_some() {
-        return Err(Unavailable::Obstacle("the tasks of the demo have no containers".to_owned()));
+        return Err(Unavailable::Obstacle("the demo has no real containers to open a shell in".to_owned()));
     }
     let world = &model.clusters[selection.cluster].world;
     let mut tasks = world.tasks(selection.service_id()?).iter();
@@ -34,5 +34,5 @@ pub(crate) fn of_selection(model: &Model, selection: &Selection<'_>) -> Result<V
             .min_by_key(|task| (task.node.as_ref() != Some(&world.engine.node), task.slot)),
     };
     task.and_then(|task| command(model, selection.cluster, task))
-        .ok_or_else(|| Unavailable::Obstacle("it needs a running task".to_owned()))
+        .ok_or_else(|| Unavailable::Obstacle("a shell needs a running task".to_owned()))
 }

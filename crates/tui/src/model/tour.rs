@@ -21,9 +21,9 @@ impl TourStep {
 
     pub(crate) fn describe(self) -> &'static str {
         match self {
-            Self::Logs => "read what the failing service wrote",
-            Self::Plan => "what would happen; nothing changes yet",
-            Self::Apply => "nothing has changed until you press it",
+            Self::Logs => "read the failing service's log",
+            Self::Plan => "preview the change; nothing is applied yet",
+            Self::Apply => "nothing changes until you press this key",
             Self::Watch => "a service is done once its new tasks keep running",
         }
     }

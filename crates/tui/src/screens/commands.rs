@@ -60,7 +60,8 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
                 let history = model.key(KeyContext::Fleet, Action::History);
                 let rollback = model.key(KeyContext::History, Action::Rollback);
                 return Err(Unavailable::Obstacle(format!(
-                    "the last change set the number of tasks, and no older image is known; press `{history}`, then `{rollback}` there"
+                    "the last change only scaled the service, and no older image is known; \
+                     to undo it, press `{history}`, then `{rollback}`"
                 )));
             }
             TargetSearch::NoneKnown => return Err(Unavailable::NoRollbackTarget),
@@ -203,8 +204,7 @@ pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<
     let (one, group) = (&model.clusters[selection.cluster], selection.group()?);
     let has_members = one.world.survey(group).is_some_and(|survey| !survey.clusters.is_empty());
     let query = has_members.then(|| one.world.patroni_query(group, Effort::Ask)).flatten();
-    let query =
-        query.ok_or_else(|| Unavailable::Obstacle("no member of a Patroni cluster is known here".to_owned()))?;
+    let query = query.ok_or_else(|| Unavailable::Obstacle("no Patroni member was found here".to_owned()))?;
     if model.guard(selection.cluster).read_only().is_some() { Err(Unavailable::ReadOnly) } else { Ok(query) }
 }
 
@@ -212,7 +212,7 @@ pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<
 pub(crate) fn make_permanent(model: &Model, selection: &Selection<'_>) -> Resolution {
     let (world, group) = (&model.clusters[selection.cluster].world, selection.group()?.clone());
     if !world.has_control_plane(&group) {
-        return Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()));
+        return Err(Unavailable::Obstacle("no control plane is known for this selection".to_owned()));
     }
     if world.history(&group).unfinished().is_some() {
         return Err(Unavailable::Unfinished);
@@ -273,7 +273,11 @@ pub(crate) fn scalable(model: &Model, selection: &Selection<'_>) -> Result<Scala
         (SelectedReplicas::Fixed, _) => return Err(Unavailable::NoScaling),
         (SelectedReplicas::Planned(Some(planned)), ServiceMode::Replicated(_)) => planned,
         (_, ServiceMode::Replicated(now)) => *now,
-        _ => return Err(Unavailable::Obstacle(forbids_scaling(service).unwrap_or("it cannot be scaled").to_owned())),
+        _ => {
+            return Err(Unavailable::Obstacle(
+                forbids_scaling(service).unwrap_or("the service cannot be scaled").to_owned(),
+            ));
+        }
     };
     Ok(ScalableService { cluster, group: GroupKey::of(service), name: service.name.clone(), replicas })
 }
@@ -380,14 +384,13 @@ fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
 }
 
 /// The reason why the removal of a node has no way back.
-pub(crate) const NO_RETURN: &str = "a removed node does not come back: its machine has to join the swarm again";
+pub(crate) const NO_RETURN: &str = "a node removal cannot be undone: the machine has to join the swarm again";
 
 /// Checks whether the last change of nodes can be taken back from this node: only if it is about it.
 fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
-    let older = format!("press `{}` to undo an older one", model.key(KeyContext::Fleet, Action::History));
+    let older = format!("press `{}` to undo an older change", model.key(KeyContext::Fleet, Action::History));
     let newest = world.history(&GroupKey::nodes()).newest_ended();
-    let newest =
-        newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be undone".into()))?;
+    let newest = newest.ok_or_else(|| Unavailable::Obstacle("there is no node change to undo".into()))?;
     let plan = &newest.record.as_ref().ok_or(Unavailable::Reading)?.plan;
     if plan.is_irreversible() {
         return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
@@ -396,13 +399,13 @@ fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(
     let mut ended = history.newest_first().filter(|entry| entry.ticket.labels.state.is_terminal());
     let before = ended.find(|entry| entry.ticket.seq < newest.ticket.seq).and_then(|entry| entry.record.as_ref());
     if newest.left_nothing() || before.is_some_and(|before| plan.takes_back(&before.plan)) {
-        return Err(Unavailable::Obstacle(format!("the last change of nodes was already undone; {older}")));
+        return Err(Unavailable::Obstacle(format!("the last node change was already undone; {older}")));
     }
     if node.is_none_or(|id| plan.steps.iter().any(|step| step.target() == Target::Node(id))) {
         return Ok(());
     }
     let what = HistoryEntry::Change(newest).describe();
-    Err(Unavailable::Obstacle(format!("the last change of nodes was of another one: {what}; {older}")))
+    Err(Unavailable::Obstacle(format!("the last node change was for a different node: {what}; {older}")))
 }
 
 /// Returns the pin that an image for this service alone would get.

@@ -351,7 +351,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         }
         Action::Settings => selection.service_id().map(|_| Intent::Console(action)),
         Action::Cluster if model.clusters.count() < 2 => {
-            Err(Unavailable::Obstacle("this console has one cluster".to_owned()))
+            Err(Unavailable::Obstacle("only one cluster is configured".to_owned()))
         }
         Action::Cluster => Ok(Intent::Console(action)),
         Action::Shell => shell::of_selection(model, selection).map(Intent::Shell),

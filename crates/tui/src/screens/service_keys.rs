@@ -102,7 +102,7 @@ fn rollback_object(model: &Model, selection: &Selection<'_>) -> Option<String> {
         return Some(offer.name);
     }
     if selected_rollback(model, selection)?.ends_hold {
-        return Some("the hold".to_owned());
+        return Some("the leftover delay".to_owned());
     }
     let target = target_summary(model, selection)?;
     let present = selection.service_id().ok().and_then(|id| model.clusters[selection.cluster].world.services.get(id));

@@ -201,7 +201,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     }
     let message = service.update.as_ref().map_or("", |update| &update.message);
     if service.is_rolled_back_by_engine() {
-        add("engine", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
+        add("Docker", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
     } else if service.is_rollout_paused() && health.state != HealthState::Finished {
         // The engine goes on with the id of the task that failed.
         add("rollout", StyleRole::Waiting, message.split(" due to ").next().unwrap_or_default());

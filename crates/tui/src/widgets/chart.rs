@@ -29,7 +29,7 @@ fn with_roles(line: ChartLine) -> StyledText {
 /// Says how the stack is doing. Until its logs are read, only failures are news.
 pub(crate) fn headline(model: &Model, chart: &Chart) -> StyledText {
     match chart.headline(model.offset) {
-        (LineTone::Good, _) if !chart.is_read => styled(StyleRole::Dim, "logs not read yet"),
+        (LineTone::Good, _) if !chart.is_read => styled(StyleRole::Dim, "logs not checked yet"),
         (tone, text) => styled(role(tone), text),
     }
 }

@@ -59,7 +59,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     note(troubled, format!("{troubled} of {all} {verb} attention"));
     note(down, format!("{down} {} down", plural(down, "node")));
     let suspect = causes(world).nodes.keys().filter(|id| world.nodes.get(*id).is_some_and(Node::takes_tasks)).count();
-    note(suspect, format!("tasks fail on {suspect} {}", plural(suspect, "node")));
+    note(suspect, format!("tasks failing on {suspect} {}", plural(suspect, "node")));
     note(unfinished, format!("{unfinished} {} unfinished", plural(unfinished, "change")));
     let loud = !parts.is_empty();
     let mut note = |count: usize, word: &str| {
@@ -73,7 +73,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     note(of(HealthState::Updating), "updating");
     note(of(HealthState::Starting), "starting");
     note(world.up_again(), "up again");
-    note(of(HealthState::Unknown), "not known");
+    note(of(HealthState::Unknown), "unknown");
     let unchecked = model.clusters[cluster].unchecked.len();
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {
@@ -108,7 +108,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
         counts.parts.push(format!("{elsewhere} {} running elsewhere", plural(elsewhere, "change")));
     }
     if unchecked > 0 && !world.is_checking {
-        counts.parts.push(format!("{} not read", counted(unchecked, "log")));
+        counts.parts.push(format!("{} not checked yet", counted(unchecked, "log")));
     }
     counts
 }

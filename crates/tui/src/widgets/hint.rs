@@ -87,12 +87,35 @@ fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(S
     Some(parts)
 }
 
+/// Turns the words after a key into an instruction, if the key would be the subject of a clause: "`I` lists the images"
+/// becomes "press `I` to list the images". Returns the new words after the key.
+fn purpose(before: &[(StyleRole, String)], after: &str) -> Option<String> {
+    const VERBS: [(&str, &str); 2] = [(" lists", " to list"), (" shows", " to see")];
+    const CLAUSE_STARTS: [&str; 6] = [". ", "; ", ": ", ", ", ", and ", ", or "];
+    if before.last().is_some_and(|(_, text)| !text.is_empty() && !CLAUSE_STARTS.iter().any(|end| text.ends_with(*end)))
+    {
+        return None;
+    }
+    VERBS.iter().find_map(|(verb, goal)| after.strip_prefix(*verb).map(|rest| format!("{goal}{rest}")))
+}
+
 /// Returns the words and keys of a hint. A command that has no key here stays, with its cluster.
 fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocation) -> Vec<(StyleRole, String)> {
     let mut parts: Vec<(StyleRole, String)> = Vec::new();
-    for piece in hint.pieces() {
+    let mut pieces = hint.pieces().into_iter().peekable();
+    while let Some(piece) = pieces.next() {
         let text = match piece {
             HintPiece::Command(command) if let Some(key) = key_of(&command, keymap, here) => {
+                if let Some(HintPiece::Text(after)) = pieces.peek_mut()
+                    && let Some(words) = purpose(&parts, after)
+                {
+                    *after = words;
+                    match parts.last_mut() {
+                        Some((StyleRole::Hint, last)) if last.ends_with(". ") => last.push_str("Press "),
+                        Some((StyleRole::Hint, last)) => last.push_str("press "),
+                        _ => parts.push((StyleRole::Hint, "press ".to_owned())),
+                    }
+                }
                 parts.extend(key);
                 continue;
             }
@@ -174,12 +197,16 @@ mod tests {
     #[test]
     fn a_hint_names_the_key_that_works_here_or_else_the_command() {
         let logs = Command::Logs("api".into()) + " shows why";
+        let images = "wait; " + Command::Revisions("api".into()) + " lists its images";
+        let condition = "wait if " + Command::Logs("api".into()) + " shows nothing";
         let option = "use " + Flag::Unverified;
         let accept = "accept it with " + Flag::AcceptDrift;
         let mixed = logs.clone() + ", and " + Command::RepairJournal + " helps";
         for (hint, keymap, here, expected) in [
-            (&logs, "default", KeyContext::Plan, "`l` shows why"),
-            (&logs, "vim", KeyContext::Plan, "`g l` shows why"),
+            (&logs, "default", KeyContext::Plan, "press `l` to see why"),
+            (&logs, "vim", KeyContext::Plan, "press `g l` to see why"),
+            (&images, "default", KeyContext::Fleet, "wait; press `I` to list its images"),
+            (&condition, "default", KeyContext::Plan, "wait if `l` shows nothing"),
             (&accept, "default", KeyContext::Pins, "accept it with `A`"),
             (&accept, "default", KeyContext::Plan, "accept it with `--drift=accept`"),
             (&option, "default", KeyContext::Plan, "use `!`"),
@@ -188,7 +215,7 @@ mod tests {
                 &mixed,
                 "default",
                 KeyContext::Plan,
-                "`l` shows why, and `pinnace journal repair --yes --context prod` helps",
+                "press `l` to see why, and `pinnace journal repair --yes --context prod` helps",
             ),
             (&Hint::default(), "default", KeyContext::Plan, ""),
         ] {

@@ -26,7 +26,7 @@ pub(crate) const CHECK: usize = 19;
 
 /// Names a finding in a few words.
 pub(crate) fn brief(finding: &Finding) -> String {
-    if finding.is(Code::FailedHere) { "failed or undone".to_owned() } else { clean(&finding.code.replace('-', " ")) }
+    if finding.is(Code::FailedHere) { "had problems before".to_owned() } else { clean(&finding.code.replace('-', " ")) }
 }
 
 /// The checks that a list of images shows in its own way.
@@ -74,11 +74,11 @@ impl Check {
     }
 
     pub(crate) fn overridden() -> Self {
-        Self::new("·", StyleRole::Info, "overridden", "It decides no image: each row below has a pin of its own.")
+        Self::new("·", StyleRole::Info, "overridden", "This pin has no effect: every row below has its own pin.")
     }
 
     pub(crate) fn unfinished() -> Self {
-        Self::new("…", StyleRole::Dim, "not a whole tag yet", "Keep typing, or choose a row.")
+        Self::new("…", StyleRole::Dim, "incomplete tag", "Keep typing, or choose a row.")
     }
 
     /// Only an error has its hint here: the plan has those of the warnings, with the keys that they name.
@@ -149,7 +149,7 @@ impl CheckedImage<'_> {
             }
             // Any other failure has a finding.
             Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
-                checks.push(Check::passed("built here", "No registry has it, but the node does."));
+                checks.push(Check::passed("built here", "The image is not in a registry, but the node has it."));
             }
             // Its date may be known without the rest.
             Some((image, Fact::Unknown | Fact::Pending)) => {
@@ -168,7 +168,7 @@ impl CheckedImage<'_> {
         let older_than = |service: &&Service| older_by(&ImageRef::parse(service.image()).ok()?, image, facts);
         let by = self.services.iter().find_map(older_than).filter(|_| !self.services.iter().any(has_had))?;
         let check =
-            Check::new("·", StyleRole::Info, "older build", format!("Built {} before the image that runs.", age(by)));
+            Check::new("·", StyleRole::Info, "older build", format!("Built {} before the running image.", age(by)));
         Some(Check { topic: CheckTopic::Older, ..check })
     }
 
@@ -214,8 +214,8 @@ impl CheckedImage<'_> {
         Some(Check::new(
             sign,
             role,
-            format!("fits {place}"),
-            format!("Fits {place} ({})", Vec::from_iter(used).join(", ")),
+            if fitting.len() == nodes.len() { "platform matches".to_owned() } else { format!("{place} only") },
+            format!("The image supports the platform of {place} ({})", Vec::from_iter(used).join(", ")),
         ))
     }
 }

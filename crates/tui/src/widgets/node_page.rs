@@ -50,9 +50,9 @@ fn why_empty(world: &World, watched: &WatchedNode) -> &'static str {
     match world.nodes.get(&watched.node) {
         Some(node) if node.state == NodeState::Ready => match world.tasks_on_node(&watched.node, watched.opened) {
             Some(_) => "no tasks",
-            None => "no task of it is known",
+            None => "no tasks are known for this node",
         },
-        _ => "no task is known; its containers may still run",
+        _ => "no tasks are known; containers may still be running on the node",
     }
 }
 

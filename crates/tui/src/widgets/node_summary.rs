@@ -23,7 +23,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     let world = &model.clusters[watched.cluster].world;
     let node = world.nodes.get(&watched.node);
     let (Some(node), Some(report)) = (node, &watched.report) else {
-        let text = "This node is gone: the swarm no longer lists it.".to_owned();
+        let text = "This node is no longer part of the swarm.".to_owned();
         return vec![LabelledText { label: "", text: vec![(StyleRole::Failing, text)] }];
     };
     let mut summary = Summary::default();
@@ -66,23 +66,23 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
         // Of a single manager this is no trouble of now.
         let is_only = world.nodes.values().filter(|manager| manager.reachability.is_some()).count() == 1;
         let role = if report.keeps_majority || is_only { StyleRole::Text } else { StyleRole::Failing };
-        let lead = if node.state == NodeState::Ready { "if its machine is stopped, " } else { "" };
+        let lead = if node.state == NodeState::Ready { "if this node is shut down, " } else { "" };
         let is_own = world.engine.node == node.id;
-        let own = if is_own { "; this console is connected through it" } else { "" };
+        let own = if is_own { "; this console is connected through this node" } else { "" };
         summary.put("managers", role, &format!("{lead}{managers}{own}"));
     }
     if node.availability != Availability::Active
         && !is_suspect_node(world, &node.id)
         && let Some(key) = model.config.keymap.keys_for(KeyContext::Node, Action::NodeActions)
     {
-        let when = if node.state == NodeState::Ready { "" } else { "once it is ready, " };
+        let when = if node.state == NodeState::Ready { "" } else { "once the node is ready, " };
         // Until the change of nodes has ended, no other can begin.
         let is_open = history.unfinished().is_some();
         let open = model.config.keymap.keys_for(KeyContext::Node, Action::History).filter(|_| is_open);
         let back = model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
         let text = match open.zip(back) {
             Some((open, back)) => format!("press {open}, then {back} to undo the change"),
-            None => format!("{when}press {key} to activate it again"),
+            None => format!("{when}press {key} to activate the node"),
         };
         summary.put("next", StyleRole::Text, &text);
     }
@@ -96,12 +96,12 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     if !report.short.is_empty() {
         let services =
             report.short.iter().map(|(name, running, desired)| format!("{} {running}/{desired}", clean(name)));
-        let text = format!("tasks that ran here do not run elsewhere yet: {}", named(services));
+        let text = format!("not yet replaced on other nodes: {}", named(services));
         summary.put("not moved", StyleRole::Waiting, &text);
     }
     if !report.on_one_node.is_empty() {
         let services = report.on_one_node.iter().map(|(name, node)| clean(&format!("{name} on {node}")));
-        summary.put("at risk", StyleRole::Waiting, &format!("runs on one node alone: {}", named(services)));
+        summary.put("at risk", StyleRole::Waiting, &format!("all tasks on one node: {}", named(services)));
     }
     if !report.moved.is_empty() {
         summary.put("moved", StyleRole::Text, &describe_moves(&report.moved));
@@ -117,12 +117,12 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     for (at, (reason, names)) in reasons.iter().take(NAMED).enumerate() {
         let others = reasons.len() - at - 1;
         let more = if at + 1 == NAMED && others > 0 {
-            format!("; and others for {others} more reasons")
+            format!("; more services for {others} other reasons")
         } else {
             String::new()
         };
         let text = format!("{}: {}{more}", named(names.iter().cloned()), clean(reason));
-        summary.put(if at == 0 { "bound here" } else { "" }, StyleRole::Waiting, &text);
+        summary.put(if at == 0 { "can't move" } else { "" }, StyleRole::Waiting, &text);
     }
     if !free.is_empty() {
         summary.put("only here", StyleRole::Text, &named(free.into_iter().map(name)));
@@ -167,31 +167,31 @@ fn standing(world: &World, node: &Node) -> Vec<(StyleRole, String)> {
 
 /// Describes whether the machine of a node that takes no tasks can be stopped.
 fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
-    const OUTSIDE: &str = "containers outside of the swarm are not seen";
+    const OUTSIDE: &str = "containers outside the swarm were not checked";
     if node.state != NodeState::Ready {
-        return (StyleRole::Waiting, format!("the node is {}: nobody knows what still runs on it", node.state));
+        return (StyleRole::Waiting, format!("the node is {}: containers may still be running on it", node.state));
     }
     let Some(RemainingTasks { running, stopping, jobs }) = &report.remaining else {
-        return (StyleRole::Dim, "reading its tasks …".to_owned());
+        return (StyleRole::Dim, "reading the node's tasks …".to_owned());
     };
     let list = |services: &std::collections::BTreeSet<String>| named(services.iter().map(|name| clean(name)));
     let mut left = Vec::new();
     if !running.is_empty() {
-        left.push(format!("tasks run on it: {}", list(running)));
+        left.push(format!("tasks are still running: {}", list(running)));
     }
     if !stopping.is_empty() {
         left.push(format!("tasks are still stopping: {}", list(stopping)));
     }
     if !jobs.is_empty() {
-        left.push(format!("{} run until they complete: {}", plural(jobs.len(), "job"), list(jobs)));
+        left.push(format!("waiting for {} to complete: {}", plural(jobs.len(), "job"), list(jobs)));
     }
     match (left.is_empty(), report.keeps_majority) {
         (false, _) => (StyleRole::Waiting, format!("not yet: {}", left.join("; "))),
-        (true, false) => (StyleRole::Failing, format!("no: the managers would lose their majority; {OUTSIDE}")),
+        (true, false) => (StyleRole::Failing, format!("not safe: the managers would lose quorum; {OUTSIDE}")),
         (true, true) if node.availability == Availability::Drain => {
-            (StyleRole::Ok, format!("no task of the swarm is left, so its machine can be stopped; {OUTSIDE}"))
+            (StyleRole::Ok, format!("safe: no swarm tasks are left on the node; {OUTSIDE}"))
         }
-        (true, true) => (StyleRole::Ok, format!("no task of the swarm runs on it; {OUTSIDE}")),
+        (true, true) => (StyleRole::Ok, format!("no swarm tasks are running on the node; {OUTSIDE}")),
     }
 }
 

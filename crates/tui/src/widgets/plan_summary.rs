@@ -74,11 +74,11 @@ pub(crate) fn impact(plans: &[&Plan], down: &[String]) -> StyledText {
     let mut text = styled(StyleRole::Text, moves.unwrap_or_else(|| "no task restarts".to_owned()));
     let outages = names(steps.iter().filter(|step| step.impact() == Some(Impact::Down)));
     if !outages.is_empty() {
-        text.push((StyleRole::Waiting, format!("; {} will be down meanwhile", join_names(&outages, NAMED))));
+        text.push((StyleRole::Waiting, format!("; {} will be down during the change", join_names(&outages, NAMED))));
     } else if !down.is_empty() {
-        text.push((StyleRole::Text, format!("; {} down already", with_verb(down, ["is", "are"]))));
+        text.push((StyleRole::Text, format!("; {} already down", with_verb(down, ["is", "are"]))));
     } else if sum.restarts > 0 && steps.iter().all(|step| step.rolling_note().is_some()) {
-        text.push((StyleRole::Text, " in turns, so some are running at all times".to_owned()));
+        text.push((StyleRole::Text, " in batches, so some are always running".to_owned()));
     }
     text
 }
@@ -123,10 +123,10 @@ pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
     }
     let effect = match steps[..] {
         _ if steps.iter().all(|step| step.inverse() == Inverse::Stays) => {
-            return styled(StyleRole::Text, "not possible: what has run or was created stays");
+            return styled(StyleRole::Text, "not possible: what was run or created cannot be undone");
         }
         _ if steps.iter().any(|step| step.node_action() == Some(NodeAction::Drain)) => {
-            "ends the drain, but moves no task back".to_owned()
+            "ends the drain, but does not move tasks back".to_owned()
         }
         [step] => undo_of_step(step, plans.iter().any(|plan| plan.before.failing.contains(&step.name))),
         _ => format!("rolls back {}", counted(steps.len(), plans[0].noun())),
@@ -140,7 +140,7 @@ fn undo_of_step(step: &Step, is_failing: bool) -> String {
     let effect = match (origin, step.replicas()) {
         (_, Some(replicas)) => format!("scales {name} back to {}", replicas.from),
         (Some(origin), _) if step.image().is_some() => format!("returns {name} to {}", origin.from),
-        _ if step.image().is_some() => format!("restores the replaced settings of {name}"),
+        _ if step.image().is_some() => format!("restores the previous settings of {name}"),
         _ => format!("returns {name} to {}", step.values(image_at).from),
     };
     let was_failing = step.image().is_some_and(|image| (is_failing || image.fared.failed) && !image.keeps_image());

@@ -237,7 +237,7 @@ pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
 /// Describes the new value of an edited field, if it is short; the image is named above.
 fn in_short(edit: &SpecEdit) -> String {
     match &edit.after {
-        None if edit.path.starts_with(PLACEMENT) => ": removed, as any platform will do".to_owned(),
+        None if edit.path.starts_with(PLACEMENT) => ": removed, because any platform is allowed".to_owned(),
         None => ": removed".to_owned(),
         Some(value) if value.is_number() || value.is_boolean() => format!(": {value}"),
         Some(_) => String::new(),
@@ -253,7 +253,7 @@ pub(crate) fn title(model: &Model, plans: &[&Plan], note: usize) -> String {
     let steps: usize = plans.iter().map(|plan| plan.active().count()).sum();
     let groups = plans.iter().filter(|plan| plan.active().next().is_some()).count();
     if steps == 0 {
-        return format!("Plans of {} groups", plans.len());
+        return format!("Plans for {} groups", plans.len());
     }
     if plans.iter().all(|plan| plan.refresh) {
         let updates: Vec<&Plan> = plans.iter().copied().filter(|plan| plan.active().next().is_some()).collect();

@@ -89,7 +89,7 @@ pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, servic
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
     let copy = shell::command(model, cluster, task)
-        .map(|words| Copyable { what: "the command for a shell".to_owned(), text: command_line(&words) });
+        .map(|words| Copyable { what: "the shell command".to_owned(), text: command_line(&words) });
     lines.push(format!("shell     {}", copy.as_ref().map_or("needs a running task", |copy| &copy.text)));
     TextDialog { copy, ..TextDialog::new(format!("task of {}", clean(service)), lines) }
 }

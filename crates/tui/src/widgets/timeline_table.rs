@@ -60,11 +60,11 @@ fn by(entry: &HistoryEntry<'_>) -> String {
 pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'static str) {
     match (world.knows_journal(), span) {
         (false, _) if world.journal_fault().is_some() => {
-            (StyleRole::Failing, "the changes are not known: the journal cannot be read")
+            (StyleRole::Failing, "the history is unavailable: the journal cannot be read")
         }
         (false, _) => (StyleRole::Dim, "reading the journal …"),
-        (true, _) if !world.knows_events() => (StyleRole::Dim, "reading what this machine saw earlier …"),
-        (true, HistoryScope::All) => (StyleRole::Dim, "nothing was recorded yet"),
+        (true, _) if !world.knows_events() => (StyleRole::Dim, "reading the events saved on this machine …"),
+        (true, HistoryScope::All) => (StyleRole::Dim, "nothing recorded yet"),
         (true, _) => (StyleRole::Dim, "no changes yet"),
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn view(
     let room = usize::from(inner.width);
     let mut line = typed(&palette.line, theme, room);
     if palette.line.text().is_empty() {
-        let hint = " a command, service, group, node, cluster, change or finding";
+        let hint = " a command, service, stack, node, cluster, change or finding";
         line.push_span(ratatui::text::Span::styled(hint, theme.style(StyleRole::Dim)));
     }
     draw(frame, inner, 0, &line);
@@ -62,13 +62,13 @@ pub(crate) fn view(
         pen.put(StyleRole::Dim, "no match");
         let open = unchecked(model);
         if open > 0 {
-            let text = format!("; findings of {open} {} are missing: not checked yet", plural(open, "service"));
+            let text = format!("; {open} {} not checked for findings yet", plural(open, "service"));
             pen.put(StyleRole::Dim, &text);
         }
         draw(frame, below, 0, &pen.line());
     }
     if palette.left_out() > 0 {
-        let text = format!("{} more: type more letters", palette.left_out());
+        let text = format!("{} more: keep typing", palette.left_out());
         let mut pen = LineBuilder::new(theme, width(&text));
         pen.put(StyleRole::Dim, &text);
         let cells = u16::try_from(width(&text)).unwrap_or(0).min(inner.width);

@@ -75,7 +75,7 @@ impl Editor {
             Some(Row::Cpu) => Hotfix::cpu(text),
             // The key that opened the line may have been pressed twice.
             Some(Row::Variable(name)) if text.is_empty() => {
-                Err(format!("type a value; for an empty one, add `{name}=`"))
+                Err(format!("type a value; to set an empty value, add the variable as `{name}=`"))
             }
             Some(Row::Variable(name)) => Hotfix::variable(&format!("{name}={text}")),
             Some(Row::Constraint(_) | Row::NewConstraint) => Hotfix::constraint(text).map(Hotfix::AddConstraint),
@@ -171,16 +171,18 @@ impl VariablesDialog {
             _ if edits && model.guard(self.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
             _ if edits && (self.targets.is_none() || self.is_proposing) => Err(Unavailable::Reading),
             Action::Values if self.first_variable().is_none() => {
-                Err(Unavailable::Obstacle("it has no variables".to_owned()))
+                Err(Unavailable::Obstacle("the service has no environment variables".to_owned()))
             }
-            Action::Unset if self.removal().is_none() => Err(Unavailable::Obstacle("that is not set".to_owned())),
+            Action::Unset if self.removal().is_none() => {
+                Err(Unavailable::Obstacle("the selected setting is not set".to_owned()))
+            }
             _ => Ok(()),
         }
     }
 
     pub(crate) fn label(&self, action: Action) -> &'static str {
         match action {
-            Action::Open if self.editor.is_some() => "plan it",
+            Action::Open if self.editor.is_some() => "show plan",
             Action::Back if self.editor.is_some() => "cancel",
             Action::Open => "edit",
             Action::Values if self.reveal.is_some() => "hide value",
@@ -243,7 +245,9 @@ impl VariablesDialog {
         match editor.row.as_ref().and_then(|row| self.value(row)) {
             Some(value) if clean(value) == value => editor.line.0 = LineInput::new(value),
             Some(_) => {
-                self.fail("this value has line breaks or control characters, so it can only be replaced as a whole");
+                self.fail(
+                    "this value contains line breaks or control characters, so you can only replace it, not edit it",
+                );
             }
             None => {}
         }

@@ -35,7 +35,7 @@ impl Row {
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &VariablesDialog, is_terminal: bool) {
     let theme = model.theme();
     let rows = dialog.rows();
-    let title = end(&format!("limits and variables of {}", dialog.name), usize::from(area.width).saturating_sub(6));
+    let title = end(&format!("environment and limits of {}", dialog.name), usize::from(area.width).saturating_sub(6));
     let inner = window(frame, area, model, &title, (96, rows.len().max(2) + 1 + BELOW));
     let (room, page) = (usize::from(inner.width), usize::from(inner.height).saturating_sub(1 + BELOW).max(1));
     let names = rows.iter().map(|row| width(row.name())).max().unwrap_or(0).min(room / 2);
@@ -105,7 +105,7 @@ fn note(dialog: &VariablesDialog) -> Option<(StyleRole, String)> {
         Some(Row::Cpu) => "the new limit in CPUs, such as 0.5 or 2".to_owned(),
         Some(Row::Variable(name)) => format!("the new value of {name}, without quotes"),
         Some(Row::Constraint(_) | Row::NewConstraint) => {
-            "where its tasks may run, such as node.hostname==worker-1".to_owned()
+            "a placement constraint, such as node.hostname==worker-1".to_owned()
         }
         None => "the new variable as NAME=VALUE, without quotes".to_owned(),
     };

@@ -215,7 +215,7 @@ impl ShownChange<'_> {
                 Some(HELD)
             }
             StepState::Updating | StepState::RollingBack if self.is_left_open() => Some("unknown"),
-            StepState::Updating | StepState::RollingBack if self.has_ended() => Some("not followed to its end"),
+            StepState::Updating | StepState::RollingBack if self.has_ended() => Some("outcome unknown"),
             _ => step.is_too_early().then_some("too early"),
         }
     }
@@ -323,7 +323,7 @@ pub fn describe(order: OperatorCommand, shown: &ShownChange<'_>) -> String {
     let Some(context) = context(shown) else {
         return match order {
             OperatorCommand::Continue => "finish the change".to_owned(),
-            OperatorCommand::RollBack => "roll back what it changed".to_owned(),
+            OperatorCommand::RollBack => "roll back the services that were changed".to_owned(),
             _ => "keep every service as is, and end the change".to_owned(),
         };
     };
@@ -380,7 +380,7 @@ impl Screen for ChangeScreenState {
             }
             Action::Rollback if seen()?.has_ended() => match commands::undo_change(model, selection)? {
                 (entry, _) if entry.left_nothing() => {
-                    Err(Unavailable::Obstacle("nothing of this change is left to roll back".to_owned()))
+                    Err(Unavailable::Obstacle("this change has nothing left to roll back".to_owned()))
                 }
                 (_, plan) => Ok(plan),
             },
@@ -459,7 +459,7 @@ impl Screen for ChangeScreenState {
     fn object(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         let seen = shown(model, self)?;
         let object = match action {
-            Action::Redeploy => "to spread tasks",
+            Action::Redeploy => "to rebalance",
             Action::Stop if matches!(seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
                 "(detach now)"
             }
@@ -561,13 +561,13 @@ impl Screen for ChangeScreenState {
 }
 
 /// The reason why a change with a step of an unknown kind takes no order.
-const NEWER: &str = "a newer pinnace made this change; update this one first";
+const NEWER: &str = "a newer pinnace made this change; upgrade pinnace first";
 
 /// The word for a step whose canary waits for a decision.
 const HELD: &str = "held";
 
 /// The reason why a rollback would change nothing.
-const REPLACED: &str = "nothing is left to roll back: no service has this change's values";
+const REPLACED: &str = "nothing to roll back: no service still has this change's values";
 
 /// Checks whether the change on the screen can take an order now.
 fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
@@ -609,9 +609,9 @@ fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand
 pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Option<Confirmation> {
     let seen = shown(model, screen)?;
     let title = match (&seen.progress.asking, seen.is_left_open()) {
-        (_, true) => "Take this change over?".to_owned(),
+        (_, true) => "Take over this change?".to_owned(),
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
-        _ if order == OperatorCommand::RollBack => "Roll this change back?".to_owned(),
+        _ if order == OperatorCommand::RollBack => "Roll back this change?".to_owned(),
         (Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }), _) => {
             let unit = seen.plan.and_then(|plan| plan.steps.get(*unit)).map(Step::short_name).unwrap_or_default();
             format!("Continue past {unit}?")
@@ -626,7 +626,10 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
     if seen.is_left_open()
         && let Some(entry) = seen.entry.filter(|entry| entry.ticket.labels.state == ChangeState::Running)
     {
-        lines.push(format!("{} may still be running it, and would lose it.", clean(&entry.ticket.labels.by)));
+        lines.push(format!(
+            "{} may still be running this change, and would lose control of it.",
+            clean(&entry.ticket.labels.by)
+        ));
     }
     lines.push(String::new());
     lines.push(model.how_to_answer("confirm"));
@@ -681,7 +684,7 @@ fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>
     *stop = if order == OperatorCommand::Stop { StopRequest::AfterUnit } else { StopRequest::Detached };
     effects.push(Effect::OperatorCommand { cluster, change: change.clone(), order });
     if order == OperatorCommand::Detach {
-        model.say(Severity::Info, "detached from this console; you can resume it from any manager node", "");
+        model.say(Severity::Info, "detached from the change; you can resume it from any manager node", "");
     }
 }
 
@@ -778,7 +781,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
     if let Some(step) = planned {
-        lines.extend([String::new(), "As it was planned:".to_owned()]);
+        lines.extend([String::new(), "Original plan:".to_owned()]);
         lines.extend(step_table::effects(step, model.now));
     }
     let title = planned.map_or_else(|| format!("step {}", at + 1), |step| clean(&step.name));

@@ -37,7 +37,7 @@ use crate::wrap::wrapped;
 /// Draws the change screen.
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
-        let table = Table::empty(StyleRole::Dim, "this change is no longer known here");
+        let table = Table::empty(StyleRole::Dim, "this change is no longer available");
         let pane = Pane::new(model, Title::default());
         return frame::view(frame, model, &model.panes(1, 0), &Title::new("Change"), &table, &pane);
     };
@@ -47,7 +47,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenSt
     let table = match seen.plan {
         Some(_) if steps.lines() == 0 => Table::empty(StyleRole::Text, "no service changes"),
         Some(_) => steps.table(&page.panes, screen.cursor(&seen), "PROGRESS"),
-        None => Table::empty(StyleRole::Dim, "its record is not read yet, or is gone"),
+        None => Table::empty(StyleRole::Dim, "the change's record is still loading, or was deleted"),
     };
     page.view(frame, model, (&view.title(), &table), Some(&view.summary()), &pane);
     if let Some(group) = view.charted() {
@@ -150,11 +150,15 @@ impl<'a> ChangeView<'a> {
             _ => {}
         }
         if let Some(why) = &progress.lost {
-            self.say(StyleRole::Failing, &format!("Another pinnace has this change now: {}.", clean(why)), &mut lines);
+            self.say(
+                StyleRole::Failing,
+                &format!("Another pinnace process took over this change: {}.", clean(why)),
+                &mut lines,
+            );
             self.say(
                 StyleRole::Hint,
                 &format!(
-                    "Press {} to watch it in the history; this console does nothing more.",
+                    "Press {} to follow it in the history. This console no longer runs the change.",
                     self.model.key(KeyContext::Change, Action::History)
                 ),
                 &mut lines,
@@ -171,9 +175,11 @@ impl<'a> ChangeView<'a> {
             let text = format!("The change stops after the current {}{again}.", self.noun());
             if let Some(step) = self.seen.unstoppable() {
                 let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
-                let back = key.map(|key| format!(" {key} rolls it back now.")).unwrap_or_default();
-                let text =
-                    format!("The engine cannot stop within {}: it replaces all its tasks.{back}", step.short_name());
+                let back = key.map(|key| format!(" Press {key} to roll back now.")).unwrap_or_default();
+                let text = format!(
+                    "Docker cannot stop partway through {}, and will replace all its tasks.{back}",
+                    step.short_name()
+                );
                 self.say(StyleRole::Warning, &text, &mut lines);
             }
             self.say(StyleRole::Waiting, &text, &mut lines);
@@ -208,7 +214,7 @@ impl<'a> ChangeView<'a> {
             self.say(StyleRole::Waiting, &format!("Unfinished: {text}."), lines);
         }
         if self.seen.is_newer() {
-            self.say(StyleRole::Text, "A newer pinnace made it, and only a newer one can take it over.", lines);
+            self.say(StyleRole::Text, "A newer pinnace made this change. Upgrade pinnace to take it over.", lines);
         }
         self.attention_before_resuming(lines);
         self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], lines);
@@ -227,7 +233,7 @@ impl<'a> ChangeView<'a> {
                 _ => format!("{state}."),
             },
             Question::Superseded { .. } | Question::Held { .. } | Question::RollbackFailed => format!("{state}."),
-            Question::Stuck { .. } => format!("{state}. pinnace keeps watching it."),
+            Question::Stuck { .. } => format!("{state}. pinnace is still watching."),
             Question::Stopped => "Stopped. Choose how to proceed.".to_owned(),
             Question::StepPause => {
                 let done = self.seen.progress.steps.iter().filter(|unit| unit.state == StepState::Done).count();

@@ -227,8 +227,7 @@ impl ChooserState {
 
     /// Works out what choosing the row under the cursor means.
     fn choose(&self, model: &Model) -> Resolution {
-        let choice =
-            self.chosen().ok_or_else(|| Unavailable::Obstacle("move to a row, or type an image".to_owned()))?;
+        let choice = self.chosen().ok_or_else(|| Unavailable::Obstacle("select a row, or type an image".to_owned()))?;
         match (&choice.source, &self.choices.typed) {
             (Source::Typed, Some(Completed::Needs(_))) => return Err(Unavailable::Reading),
             (Source::Typed, Some(Completed::Refused(problem))) => {
@@ -321,7 +320,7 @@ impl Screen for ChooserState {
             Action::Candidates => Err(Unavailable::NotHere),
             Action::History => Ok(commands::open_history(model, selection)),
             _ => match resolve_common(model, selection, action)? {
-                Intent::ChooseImage(_) => Err(Unavailable::Obstacle("choose a row of this list".to_owned())),
+                Intent::ChooseImage(_) => Err(Unavailable::Obstacle("choose a row from this list".to_owned())),
                 intent => Ok(intent),
             },
         }
@@ -365,7 +364,7 @@ impl Screen for ChooserState {
             self.edit(model, |line| fits = line.paste(text.trim()));
         }
         if !fits {
-            model.say(Severity::Warning, "not pasted: this takes one tag or image", "");
+            model.say(Severity::Warning, "not pasted: paste a single tag or image", "");
         }
     }
 

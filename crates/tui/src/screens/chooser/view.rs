@@ -66,7 +66,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) 
 }
 
 fn input_line(model: &Model, screen: &ChooserState, room: usize) -> Line<'static> {
-    const FORMS: &str = "tag, commit, digest or whole image";
+    const FORMS: &str = "tag, commit, digest or full reference";
     let mut pen = LineBuilder::new(model.theme(), room);
     if !screen.is_typing {
         let key = model.config.keymap.keys_for(KeyContext::Candidates, Action::Filter);
@@ -87,14 +87,14 @@ fn title(model: &Model, screen: &ChooserState) -> Title {
     let unanswered = screen.choices.other_repositories.iter().find(|other| !facts.tags(other).answered());
     let note = match facts.tags(repository) {
         _ if repository.is_empty() => String::new(),
-        _ if let Some(other) = unanswered => format!("asking for the tags of {other} …"),
+        _ if let Some(other) = unanswered => format!("loading the tags of {other} …"),
         Fact::Known { .. } if others > 0 => {
             format!("{} in all {} repositories", counted(tags.all.len(), "tag"), others + 1)
         }
         Fact::Known { value, .. } if value.cut => format!("the first {} tags of {repository}", value.names.len()),
         Fact::Known { value, .. } => format!("{} of {repository}", counted(value.names.len(), "tag")),
-        Fact::Unknown | Fact::Pending => format!("asking for the tags of {repository} …"),
-        Fact::Failed { .. } => format!("tags not known: {repository}"),
+        Fact::Unknown | Fact::Pending => format!("loading the tags of {repository} …"),
+        Fact::Failed { .. } => format!("cannot list the tags of {repository}"),
     };
     Title::new(format!("{what} of {}", clean(&screen.request.name))).with_note(styled(StyleRole::Dim, clean(&note)))
 }
@@ -174,7 +174,7 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                     (StyleRole::Ok, format!("● {}{until}", revision.describe_outcome()))
                 }
                 (false, false) if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
-                (false, false) if target.is_some() => said(StyleRole::Text, "? not known, rollback target"),
+                (false, false) if target.is_some() => said(StyleRole::Text, "? unknown, rollback target"),
                 (false, false) => (StyleRole::Dim, format!("? {}", revision.describe_outcome())),
             }]
         }
@@ -191,7 +191,7 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                 Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
                 Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
                 None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
-                None if target.is_some() => said(StyleRole::Text, "? not known, rollback target"),
+                None if target.is_some() => said(StyleRole::Text, "? unknown, rollback target"),
                 Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
                 None => said(StyleRole::Dim, ""),
             };
@@ -238,9 +238,9 @@ fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
     }
     let Some(choice) = chosen else {
         let text = match (screen.choices.rows.is_empty(), &screen.choices.tags.repository) {
-            (true, None) => "These services run different repositories. Type a whole image.",
-            (true, Some(_)) => "No tag is listed. You can type one, or a whole image.",
-            (false, _) => "No listed image is known to work in this service. Move to one, or type an image.",
+            (true, None) => "These services use different repositories. Type a full image reference.",
+            (true, Some(_)) => "No tags to list. Type a tag or a full image reference.",
+            (false, _) => "None of these images is known to work in this service. Select one, or type an image.",
         };
         pane.paragraph(StyleRole::Dim, text);
         return pane;
@@ -282,15 +282,18 @@ fn remarks(model: &Model, screen: &ChooserState, choice: &Choice) -> Vec<String>
 fn of_revision(cluster: &ClusterState, group: &GroupKey, row: &RollbackCandidate) -> Vec<String> {
     let mut remarks = Vec::from_iter(match &row.copy {
         EngineCopy::Unknown => None,
-        EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
-        EngineCopy::Lost(_) => Some("the engine has no copy left of this revision".to_owned()),
+        EngineCopy::Gone => {
+            Some("Docker no longer has this revision's spec: only the image can be restored".to_owned())
+        }
+        EngineCopy::Lost(_) => Some("Docker no longer has this revision's spec".to_owned()),
         EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(format!("revision {}", revision.id)),
         EngineCopy::Kept(revision) => Some(format!("revision {}: {}", revision.id, revision.difference)),
     });
     let nodes =
         if row.nodes.is_empty() { String::new() } else { format!("; the image ran on {}", row.nodes.join(", ")) };
     remarks.push(row.source.describe(cluster.world.history(group)) + &nodes);
-    remarks.extend(row.digest.is_none().then(|| "digest not known: the tag may name another image now".to_owned()));
+    remarks
+        .extend(row.digest.is_none().then(|| "digest unknown: the tag may now point to a different image".to_owned()));
     remarks
 }
 
@@ -303,8 +306,10 @@ fn of_tag(model: &Model, image: &TagCandidate, rollback: Option<&RollbackDecisio
         remarks.push(format!("{what}{origin}: {}{stability}", proposed.label));
     }
     match (&image.moved_tag, image.here) {
-        (Some(tag), Some(ImageRunState::Moved)) => remarks.push(format!("the running image of the tag {tag} is older")),
-        (Some(tag), _) => remarks.push(format!("the tag {tag} has moved: it named another image before")),
+        (Some(tag), Some(ImageRunState::Moved)) => {
+            remarks.push(format!("the tag {tag} points to a newer build than the running one"))
+        }
+        (Some(tag), _) => remarks.push(format!("the tag {tag} used to point to a different image")),
         (None, _) => {}
     }
     remarks.extend((!image.also.is_empty()).then(|| format!("also tagged {}", image.also.join(", "))));
@@ -334,7 +339,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
     let hint = match why {
         LookupError::NotFound => "check the spelling".to_owned(),
         _ if why.concerns_login() && !matches!(why, LookupError::Credentials { .. }) => log_in(model, host),
-        LookupError::Unreachable(_) => "type a tag that you know: its plan says what could not be checked".to_owned(),
+        LookupError::Unreachable(_) => "type a tag that you know; the plan lists what could not be checked".to_owned(),
         LookupError::RateLimited => "wait, or log in: most registries allow more requests after a login".to_owned(),
         LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host).into(),
         _ => "type an image that you know".to_owned(),
@@ -345,7 +350,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
 /// Says how to log in to a registry from this screen.
 fn log_in(model: &Model, host: &str) -> String {
     match model.config.keymap.keys_for(model.focus.screen, Action::Login) {
-        Some(key) => format!("press {key} to log in, for this console only"),
+        Some(key) => format!("press {key} to log in for this session"),
         None => format!("log in with {}", Command::Login(host.to_owned())),
     }
 }
@@ -359,7 +364,7 @@ fn source(model: &Model, cluster: &ClusterState) -> String {
             format!(", {} old", age(model.now.since(at)))
         }
     });
-    let problem = manifest.problem.as_ref().map(|why| format!("; not renewed: {why}"));
+    let problem = manifest.problem.as_ref().map(|why| format!("; could not be updated: {why}"));
     clean(&format!("{}{}{}", manifest.origin, old.unwrap_or_default(), problem.unwrap_or_default()))
 }
 
@@ -369,13 +374,13 @@ fn undated(model: &Model, screen: &ChooserState) -> Option<String> {
     let coverage = tags.coverage?;
     let host = ImageRef::parse(tags.repository.as_ref()?).ok()?.host;
     let why = if !tags.date_queries.is_empty() {
-        "they are being read".to_owned()
+        "still loading".to_owned()
     } else if facts.is_exhausted(&host) {
         format!("{host} is rate-limiting requests")
     } else if facts.allowance(&host).is_some() {
-        format!("{host} counts each as a pull")
+        format!("{host} counts each lookup as a pull")
     } else if tags.reads_dates && screen.reach != DateReach::All {
-        format!("{} reads them", model.config.keymap.keys_for(screen.context(), Action::Refresh)?)
+        format!("press {} to load the dates", model.config.keymap.keys_for(screen.context(), Action::Refresh)?)
     } else {
         return None;
     };

@@ -41,13 +41,13 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
     let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
     let known = match &one.world.link {
         ConnectionState::Lost { why, .. } => {
-            let since = one.world.heard.map(|at| format!("for {}, so this is old", age(model.now.since(at))));
+            let since = one.world.heard.map(|at| format!("for {}; showing old data", age(model.now.since(at))));
             let text = format!("no answer {}", since.unwrap_or_else(|| "yet".to_owned()));
             return vec![(StyleRole::Failing, text), (StyleRole::Text, clean(why))];
         }
         ConnectionState::Closed => {
             let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
-            let key = key.map(|key| format!("; {key} connects")).unwrap_or_default();
+            let key = key.map(|key| format!("; press {key} to connect")).unwrap_or_default();
             Some((StyleRole::Dim, format!("not connected{key}")))
         }
         _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
@@ -68,12 +68,12 @@ fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRol
     let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
     // The rows of a folded cluster are not kept.
     if !row.open && !fleet.is_flat(model) && fleet.filter.searches_images() {
-        return vec![(StyleRole::Text, text(row.services, "found or not known"))];
+        return vec![(StyleRole::Text, text(row.services, "matching or not checked"))];
     }
     let rows = fleet.list_of(row.cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
     let open = count_undecided(model, fleet, rows.map(|service| (row.cluster, service)));
     let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
-    found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
+    found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not checked")))).collect()
 }
 
 /// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.

@@ -118,7 +118,7 @@ pub(crate) fn follow_filter(model: &mut Model, fleet: &mut FleetState) {
     let wanted = wanted.to_owned();
     match found {
         Some(id) => jump_to_cluster(model, fleet, id),
-        None => model.say(Severity::Warning, format!("no cluster `{wanted}`"), "the cluster pane lists them"),
+        None => model.say(Severity::Warning, format!("no cluster `{wanted}`"), "see the cluster list for the names"),
     }
     set_filter(model, fleet, &rest);
 }

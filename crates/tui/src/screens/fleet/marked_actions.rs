@@ -63,7 +63,7 @@ pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> 
     }
     if groups.len() > MOST_GROUPS {
         let why =
-            format!("the marked services are of {} groups, and one plan is for {MOST_GROUPS} at most", groups.len());
+            format!("the marked services span {} groups, but a plan can cover at most {MOST_GROUPS}", groups.len());
         return Err(Unavailable::Obstacle(why));
     }
     match action {
@@ -89,7 +89,7 @@ pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> 
 }
 
 fn cannot_scale(service: &Service) -> Unavailable {
-    let why = forbids_scaling(service).unwrap_or("it cannot be scaled");
+    let why = forbids_scaling(service).unwrap_or("the service cannot be scaled");
     Unavailable::Obstacle(format!("{}: {why}", clean(&service.name)))
 }
 
@@ -130,8 +130,7 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let is_wanted = |cluster, service: &Service| !left_out.contains(&(cluster, service.id.clone()));
     let goals = of_groups(model, fleet, is_wanted, |group, scope| Goal::Back { group, scope, to: None });
     if !left_out.is_empty() {
-        let reasons =
-            [(unknown, "no earlier image is known to have run well in"), (rolled_back, "already rolled back:")];
+        let reasons = [(unknown, "no earlier working image is known for"), (rolled_back, "already rolled back:")];
         let reasons = reasons.iter().filter(|(names, _)| !names.is_empty());
         let reasons: Vec<String> = reasons.map(|(names, why)| format!("{why} {}", join_names(names, NAMED))).collect();
         let outcome = match goals.len() {
@@ -245,7 +244,7 @@ pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
     let left_out: Vec<String> = repeated.keys().copied().map(name).collect();
     let (names, left_out) = (join_names(&names, NAMED), join_names(&left_out, NAMED));
     let text = format!("planned in {names} only: {left_out} has the same swarm id and services");
-    let hint = format!("if {left_out} is a copy, apply this plan, then press the key again: its marks stay");
+    let hint = format!("if {left_out} is a copy, apply this plan, then press the key again: its services stay marked");
     model.say(Severity::Warning, text, hint);
 }
 

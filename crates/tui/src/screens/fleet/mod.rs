@@ -292,15 +292,16 @@ impl Screen for FleetState {
             Action::NextTrouble | Action::PreviousTrouble => {
                 let why = match model.cluster().unchecked.len() {
                     0 => Unavailable::NothingWrong,
-                    count => {
-                        Unavailable::Obstacle(format!("no known problems, but {} not read yet", counted(count, "log")))
-                    }
+                    count => Unavailable::Obstacle(format!(
+                        "no known problems, but {} not checked yet",
+                        counted(count, "log")
+                    )),
                 };
                 local_if(has_trouble(model, self), action, why)
             }
             Action::Mark | Action::MarkAll => marks::is_possible(model, self, action).map(|()| Intent::Local(action)),
             Action::AllClusters | Action::FlatList if model.clusters.count() < 2 => {
-                Err(Unavailable::Obstacle("this console has one cluster".to_owned()))
+                Err(Unavailable::Obstacle("only one cluster is configured".to_owned()))
             }
             Action::ToggleFold => local_if(self.can_fold(), action, Unavailable::NothingToFold),
             Action::Details if self.pane == FocusedPane::Nodes => self.resolve_open(model, selection),
@@ -578,7 +579,7 @@ pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: boo
 /// Sorts the services, and says how.
 pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: FleetOrder) {
     fleet.order = order;
-    let groups = if fleet.is_flat(model) { "" } else { "; groups stay together" };
+    let groups = if fleet.is_flat(model) { "" } else { "; stacks stay together" };
     say_order(model, fleet, format!("services: {}{groups}", order.help()));
 }
 
@@ -667,7 +668,7 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
     if let Some(service) = row.service.as_ref().and_then(|id| model.world().services.get(id)) {
         return service_pane::details(model, fleet, service);
     }
-    let gone = "The service is gone: the newest change contains it, but the swarm no longer has it.";
+    let gone = "The service no longer exists in the swarm, although the latest change includes it.";
     TextDialog::new(row.name.clone(), vec![format!("last ran {}", row.image), gone.to_owned()])
 }
 

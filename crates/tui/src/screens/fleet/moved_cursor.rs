@@ -28,8 +28,8 @@ pub(crate) fn is_for_gone_row(model: &mut Model, fleet: &mut FleetState, action:
         return false;
     }
     let next = fleet.row().filter(|row| row.id() != FleetRowId::Cluster).and_then(name_of);
-    let hint = next.map(|next| format!("the cursor is on {next} now: press the key again if you mean that"));
-    let text = format!("{}: {} is not listed any more", action.label(), gone.name);
+    let hint = next.map(|next| format!("{next} is now selected; press the key again to act on it"));
+    let text = format!("{}: {} is no longer listed", action.label(), gone.name);
     model.say(Severity::Warning, text, hint.unwrap_or_default());
     true
 }

@@ -16,11 +16,11 @@ named! {
     #[derive(Default)]
     pub enum FleetOrder {
         #[default]
-        Trouble, "trouble", "trouble first, then by name";
+        Trouble, "trouble", "problems first, then by name";
         Name, "name", "by name";
         Tasks, "tasks", "by tasks, most first";
         Image, "image", "by image";
-        Since, "since", "by their last change, the newest first";
+        Since, "since", "by last change, newest first";
     }
 }
 
@@ -30,10 +30,10 @@ named! {
     pub enum NodeOrder {
         #[default]
         Role, "role", "managers first, then by name";
-        Trouble, "trouble", "trouble first, then managers";
+        Trouble, "trouble", "problems first, then managers";
         Name, "name", "by name";
         Tasks, "tasks", "by running tasks, most first";
-        Engine, "engine", "by engine version, the oldest first";
+        Engine, "engine", "by Docker Engine version, oldest first";
     }
 }
 

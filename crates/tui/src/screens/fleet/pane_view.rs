@@ -107,7 +107,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
 /// Adds the last changes of a part of a group, by whomever.
 fn add_changes(pane: &mut Pane<'_>, model: &Model, group: &GroupKey, scope: &Scope, lines: usize) {
     if model.world().journal_fault().is_some() {
-        pane.paragraph(StyleRole::Unknown, "Its pins and changes are not known: the journal cannot be read.");
+        pane.paragraph(StyleRole::Unknown, "Pins and changes are unavailable: the journal cannot be read.");
     }
     let mut entries = history_entries(model.world(), Some((group, scope)));
     entries.truncate(lines.saturating_sub(pane.lines.len()));
@@ -131,11 +131,7 @@ fn cluster(model: &Model, id: ClusterId) -> Pane<'_> {
         facts.push(LabelledText::new("next", StyleRole::Hint, instruction(&problem.hint)));
     }
     if matches!(world.link, ConnectionState::Lost { .. }) {
-        facts.push(LabelledText::new(
-            "",
-            StyleRole::Dim,
-            "pinnace tries again automatically, at least every 10 seconds.",
-        ));
+        facts.push(LabelledText::new("", StyleRole::Dim, "pinnace retries automatically, at least every 10 seconds."));
     } else if world.is_painted() {
         let counts = counts(model, id);
         facts.push(LabelledText::new("services", counts.role, counts.text()));

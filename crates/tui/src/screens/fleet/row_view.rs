@@ -183,7 +183,7 @@ impl RowView<'_> {
         }
         if let Some((services, at)) = row.bad_deploy {
             let when = at.map(|at| format!(", {}", ago_in_words(self.model, at))).unwrap_or_default();
-            name.push((status.role, format!("   {services} services fail since one deploy{when}")));
+            name.push((status.role, format!("   {services} services failing since the same deploy{when}")));
         }
         if row.open {
             return Row::line(name);
@@ -194,7 +194,7 @@ impl RowView<'_> {
             (0, 0, 0) => None,
             (0, 0, drifted) => Some((StyleRole::Waiting, format!("{drifted} drifted"))),
             (0, returned, _) => Some((StyleRole::Waiting, format!("{returned} {}", Badge::Returned.label()))),
-            (troubled, ..) => Some((status.role, format!("{troubled} of {} in trouble", row.services))),
+            (troubled, ..) => Some((status.role, format!("{troubled} of {} unhealthy", row.services))),
         };
         if let Some(news) = news {
             return Row::new([name, cluster, state, tasks, vec![news]]);

@@ -44,7 +44,10 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
         FocusedPane::Clusters if !has_lists => (Title::new("Clusters"), clusters_table(model, fleet, &panes)),
         FocusedPane::Clusters if fleet.cluster != model.active => {
             let key = model.key(KeyContext::Fleet, Action::Open);
-            (Title::new("Services"), Table::empty(StyleRole::Dim, format!("{key} shows the services of this cluster.")))
+            (
+                Title::new("Services"),
+                Table::empty(StyleRole::Dim, format!("Press {key} to show this cluster's services.")),
+            )
         }
         _ if fleet.list.rows.is_empty() => (title(model, fleet), why_empty(model)),
         _ => (title(model, fleet), row_view::table(model, fleet, &panes)),
@@ -79,7 +82,7 @@ fn found(model: &Model, fleet: &FleetState) -> [(StyleRole, String); 3] {
     let unless_none = |count: usize, what: &str| if count > 0 { format!("{count} {what}") } else { String::new() };
     [
         (StyleRole::Text, format!("{shown} shown")),
-        (StyleRole::Unknown, unless_none(undecided, "of them not known (?)")),
+        (StyleRole::Unknown, unless_none(undecided, "of them uncertain (?)")),
         (StyleRole::Unknown, unless_none(unchecked, "not checked yet")),
     ]
 }
@@ -93,16 +96,16 @@ fn why_empty(model: &Model) -> Table {
         }
         _ if !world.is_painted() => "reading nodes and services …".to_owned(),
         _ if world.services.is_empty() => {
-            model.invocation(model.active).sentence(&format!("No services yet. Add some: {}", Command::Deploy))
+            model.invocation(model.active).sentence(&format!("No services yet. Deploy a stack: {}", Command::Deploy))
         }
         _ if model.clusters.count() > 1 && !model.all_clusters => {
             format!(
-                "No service matches. {} shows all, and {} searches all clusters.",
+                "No service matches. Press {} to clear the filter, or {} to search all clusters.",
                 key(Action::ClearFilter),
                 key(Action::AllClusters)
             )
         }
-        _ => format!("No service matches. {} shows all.", key(Action::ClearFilter)),
+        _ => format!("No service matches. Press {} to clear the filter.", key(Action::ClearFilter)),
     };
     Table::empty(StyleRole::Dim, text)
 }

@@ -125,8 +125,10 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
 fn unread(entry: &ChangeEntry, model: &Model) -> String {
     let mut histories = model.clusters.iter().flat_map(|(_, cluster)| cluster.world.histories());
     match histories.find_map(|history| history.unreadable(entry)) {
-        Some(record) => format!("its record cannot be read: config {} ({})", clean(&record.config), clean(&record.why)),
-        None => "its record is not read yet, or is gone".to_owned(),
+        Some(record) => {
+            format!("cannot read the change's record: config {} ({})", clean(&record.config), clean(&record.why))
+        }
+        None => "the change's record is still loading, or was deleted".to_owned(),
     }
 }
 

@@ -99,7 +99,10 @@ impl TaskLabel {
     pub(crate) fn describe_in(&self, room: usize) -> String {
         match self.text.split_once('@') {
             Some((slot, _)) if room < 100 && slot.ends_with(|c: char| c.is_ascii_digit()) => {
-                Self { text: slot.to_owned(), ..self.clone() }.describe()
+                // A bare "1 ended" would read as a count.
+                let is_bare = self.has_ended && slot.parse::<u64>().is_ok();
+                let text = if is_bare { format!("task {slot}") } else { slot.to_owned() };
+                Self { text, ..self.clone() }.describe()
             }
             _ => self.describe(),
         }
@@ -221,7 +224,7 @@ impl Screen for LogsState {
 
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
-            Action::Logs => Err(Unavailable::Obstacle("they are shown already".to_owned())),
+            Action::Logs => Err(Unavailable::Obstacle("the logs are already open".to_owned())),
             Action::History => Ok(commands::open_history(model, selection)),
             _ => check(model, self, action).and_then(|()| resolve_common(model, selection, action)),
         }
@@ -365,7 +368,7 @@ impl Screen for LogsState {
 fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
     let services = subject.services.iter().filter_map(|id| world.services.get(id));
     let gap = |service: &Service| {
-        let reason = format!("the engine cannot read the log driver `{}`", service.unreadable_log.as_ref()?);
+        let reason = format!("Docker cannot read logs from the log driver `{}`", service.unreadable_log.as_ref()?);
         Some(LogGap { source: service.name.clone(), reason })
     };
     services.filter_map(gap).collect()
@@ -420,7 +423,7 @@ fn check(model: &Model, logs: &LogsState, action: Action) -> Result<(), Unavaila
     let world = &model.clusters[logs.cluster].world;
     let (is_possible, reason) = match action {
         Action::Follow | Action::Copy | Action::SaveLog => {
-            (logs.lines.count_shown() > 0, Unavailable::Obstacle("no line is shown".to_owned()))
+            (logs.lines.count_shown() > 0, Unavailable::Obstacle("there are no log lines".to_owned()))
         }
         Action::EarlierTask => (lives::earlier(world, logs).is_some(), Unavailable::NoOtherTask),
         Action::LaterTask => (logs.lines.task().is_some(), Unavailable::NoOtherTask),
@@ -455,7 +458,7 @@ fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action:
     logs.current = Some(line);
     logs.top = page.revealed(&logs.lines, logs.top, line);
     if goes_around {
-        model.say(Severity::Info, format!("continued at the {end} match"), "");
+        model.say(Severity::Info, format!("search wrapped to the {end} match"), "");
     }
 }
 

@@ -42,7 +42,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &LogsState) {
     let mut in_sight = rows.iter().filter_map(|row| screen.lines.line(screen.lines.nth_shown(row.0)?));
     if in_sight.any(|line| line.text(false).as_str().len() != line.text(true).as_str().len()) {
         let other = if screen.is_raw { "messages" } else { "raw JSON" };
-        note.push((StyleRole::Dim, format!("{} shows {other}", model.key(KeyContext::Logs, Action::RawLines))));
+        note.push((StyleRole::Dim, format!("press {} for {other}", model.key(KeyContext::Logs, Action::RawLines))));
     }
     let title = Title::new(format!("Log of {}", clean(&screen.subject.name))).with_note(dotted(note));
     frame::borders(frame, model, &panes, &title, &Title::default());
@@ -83,7 +83,7 @@ impl<'a> LogView<'a> {
         let (role, state) = match screen.top {
             _ if screen.ended.is_some() && all == 0 => (StyleRole::Waiting, "not read"),
             _ if screen.ended.is_some() => (StyleRole::Waiting, "ended"),
-            None if has_task_ended => (StyleRole::Dim, "until it ended"),
+            None if has_task_ended => (StyleRole::Dim, "task ended"),
             None if !screen.is_complete => (StyleRole::Updating, "reading …"),
             None if matches!(world.link, ConnectionState::Lost { .. }) => {
                 (StyleRole::Waiting, "no connection to the swarm")
@@ -149,7 +149,7 @@ impl<'a> LogView<'a> {
         let missing = (!gaps.is_empty()).then(|| format!("lines missing from {}", gaps.join(", ")));
         let again = self.model.config.keymap.keys_for(KeyContext::Logs, Action::Since);
         let again = again.filter(|_| self.screen.ended.is_some()).map(|key| {
-            format!("press {key} and {} to read it again", self.model.key(KeyContext::FooterInput, Action::Open))
+            format!("press {key}, then {} to reload", self.model.key(KeyContext::FooterInput, Action::Open))
         });
         let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(again).collect();
         text.join(" · ")
@@ -160,18 +160,18 @@ impl<'a> LogView<'a> {
         let (screen, all) = (self.screen, self.screen.lines.len());
         let keymap = &self.model.config.keymap;
         let key = |action, what: &str| {
-            keymap.keys_for(KeyContext::Logs, action).map(|key| format!("; {key} {what}")).unwrap_or_default()
+            keymap.keys_for(KeyContext::Logs, action).map(|key| format!("; press {key} to {what}")).unwrap_or_default()
         };
         match (screen.lines.filter().is_empty(), screen.lines.task()) {
             _ if !screen.is_complete && all == 0 => String::new(),
             _ if all == 0 && (screen.ended.is_some() || !screen.unreadable.is_empty()) => String::new(),
             _ if all == 0 => "no lines yet".to_owned(),
             (false, _) => {
-                format!("none of {all} {} matches{}", plural(all, "line"), key(Action::ClearFilter, "shows all"))
+                format!("none of {all} {} matches{}", plural(all, "line"), key(Action::ClearFilter, "clear the filter"))
             }
             (true, Some(_)) => {
-                let key = key(Action::LaterTask, "leaves this task");
-                format!("no line of this task is among the {all} that were read{key}")
+                let key = key(Action::LaterTask, "leave this task");
+                format!("none of the {all} loaded lines is from this task{key}")
             }
             (true, None) => String::new(),
         }

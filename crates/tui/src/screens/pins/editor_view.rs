@@ -165,7 +165,7 @@ impl<'a> EditorRenderer<'a> {
         }
         let line = self.text.editor.lines().get(at).map_or("", String::as_str);
         if self.text.editor.cursor().0 == at && self.screen.mode == PinsMode::Editing && line.starts_with("# image") {
-            self.wrapped(StyleRole::Hint, "a comment: remove the `# ` to make it a pin", lines);
+            self.wrapped(StyleRole::Hint, "this line is a comment: remove the `# ` to make it a pin", lines);
         }
     }
 

@@ -408,9 +408,9 @@ impl Screen for PinsState {
         let Some(text) = self.text() else {
             let table = match model.clusters[self.cluster].world.journal_fault() {
                 Some(_) => {
-                    Table::empty(StyleRole::Failing, "the pins in force are not known: the journal cannot be read")
+                    Table::empty(StyleRole::Failing, "the current pins are unavailable: the journal cannot be read")
                 }
-                None => Table::empty(StyleRole::Dim, "reading the pins in force …"),
+                None => Table::empty(StyleRole::Dim, "reading the current pins …"),
             };
             let panes = Panes::without_pane(model.body());
             return frame::view(frame, model, &panes, &title, &table, &Pane::new(model, Title::default()));
@@ -550,7 +550,7 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
     if text.editor.size() + more <= LARGEST {
         return true;
     }
-    let text = format!("not inserted: pins can have at most {}", size(LARGEST as u64));
+    let text = format!("not inserted: the pins are limited to {}", size(LARGEST as u64));
     model.say(Severity::Warning, text, "remove lines that are not needed");
     false
 }
@@ -561,7 +561,7 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
 /// document, and it may contain passwords, which a draft would store on disk.
 fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     if screen.mode == PinsMode::Table && !pinning::is_json(pasted) && !pasted.trim().contains('\n') {
-        let hint = format!("press {} first, and paste it there", model.key(KeyContext::Pins, Action::Edit));
+        let hint = format!("press {} to edit a pin, then paste", model.key(KeyContext::Pins, Action::Edit));
         return model.say(Severity::Info, "not pasted: no pin is being edited", hint);
     }
     // A whole document belongs in the text.
@@ -582,7 +582,7 @@ fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     match pinning::import(pasted, &screen.group, &cluster.world) {
         Err(error) => model.say(Severity::Warning, format!("not pasted: {error}"), error.hint()),
         Ok(taken) if taken.text.len() > LARGEST => {
-            model.say(Severity::Warning, format!("not pasted: pins can have at most {}", size(LARGEST as u64)), "");
+            model.say(Severity::Warning, format!("not pasted: the pins are limited to {}", size(LARGEST as u64)), "");
         }
         Ok(taken) => {
             let count = taken.remarks.len();
@@ -603,7 +603,7 @@ fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
                 )
             };
             let undo = model.key(KeyContext::Editor, Action::Undo);
-            model.say(Severity::Info, taken.told, format!("press {undo} to undo it{more}"));
+            model.say(Severity::Info, taken.told, format!("press {undo} to undo{more}"));
         }
     }
 }
@@ -652,5 +652,5 @@ fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) 
     text.from_draft = None;
     text.named.clear();
     flush(screen, effects);
-    model.say(Severity::Info, "your edits are discarded", "");
+    model.say(Severity::Info, "your edits were discarded", "");
 }

@@ -241,7 +241,7 @@ impl Screen for OutdatedState {
             // `u enter a` must not take an update that the command would leave out.
             Action::Open | Action::Plan if has_update && !has_marks && !self.has_moved => {
                 let key = model.key(KeyContext::Outdated, Action::Mark);
-                Err(nothing(&format!("a refresh would update nothing; `{key}` marks this row")))
+                Err(nothing(&format!("a refresh would update nothing; press `{key}` to include this row")))
             }
             Action::Open | Action::Plan => local_if(has_marks || has_update, action, nothing("this row has no update")),
             Action::Mark => local_if(has_update, action, nothing("this row has no update")),
@@ -250,12 +250,12 @@ impl Screen for OutdatedState {
                     || !self.chosen.is_empty()
                     || self.table.remarks.iter().any(|remark| remark.kind == RemarkKind::LeftOut),
                 action,
-                nothing("no service has a fix or a rebuild that a refresh would take"),
+                nothing("no service has a fix or rebuild that a refresh would apply"),
             ),
             Action::Left | Action::Right => local_if(
                 self.table.level_beside(action).is_some(),
                 action,
-                nothing("this row has no update on that side"),
+                nothing("this row has no further update in that direction"),
             ),
             Action::Edit => self.table.choose(model),
             Action::Details => local_if(row.is_some(), action, Unavailable::NoRow),

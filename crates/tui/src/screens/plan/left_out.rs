@@ -22,9 +22,9 @@ impl PlanState {
         } else if step.action == StepAction::None {
             "this step changes nothing"
         } else if planned.nth(1).is_none() {
-            "it is the only step"
+            "this is the plan's only step"
         } else if !self.goal.can_leave_out(plan.kind, step) {
-            "this plan cannot be made without it"
+            "the plan requires this step"
         } else {
             return Ok(step);
         };

@@ -621,7 +621,7 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
         model.say(Severity::Warning, "acknowledgement withdrawn", "press the same key to acknowledge again");
     } else if let (_, Some(unread)) = read_warnings(model, plan) {
         plan.go_to_place(unread);
-        return model.say(Severity::Info, "these warnings were not on the screen yet", "read them, then acknowledge");
+        return model.say(Severity::Info, "you have not seen these warnings yet", "read them, then acknowledge");
     }
     let said = plan.warnings.turned();
     plan.each_mut(|plan| plan.warnings = said);

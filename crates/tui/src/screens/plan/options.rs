@@ -82,15 +82,15 @@ fn effect(action: Action) -> &'static str {
     match action {
         Action::Canary => "update one task, then ask before the rest",
         Action::PullFirst => "pull the image before any task stops",
-        Action::StepMode => "ask before each next service",
+        Action::StepMode => "ask before each further service",
         Action::StartFirst => "start a new task before the old one stops",
         Action::StopFirst => "stop the old task before a new one starts",
         Action::AllAtOnce => "replace all tasks together",
-        Action::WholeDeploy => "also the services deployed with it",
-        Action::Newest => "take the image that the tag names now",
-        Action::Credentials => "give the service your registry login",
+        Action::WholeDeploy => "include the services from the same deploy",
+        Action::Newest => "use the digest that the tag points to now",
+        Action::Credentials => "send your registry credentials",
         Action::Via => "let the control plane make the change",
-        _ => "go on despite an error that is a guess",
+        _ => "continue despite an inferred error",
     }
 }
 

@@ -131,7 +131,7 @@ fn decisions(screen: &PlanState) -> StyledText {
     if plans().any(|plan| plan.unchecked().next().is_some()) {
         parts.push(match screen.unchecked {
             AcknowledgementState::Missing => (StyleRole::Warning, "not verified by the registry".to_owned()),
-            AcknowledgementState::Given => (StyleRole::Text, "accepted without the registry".to_owned()),
+            AcknowledgementState::Given => (StyleRole::Text, "accepted without verification".to_owned()),
         });
     }
     if warnings > 0 && !plans().all(is_blocked) {
@@ -240,12 +240,12 @@ fn notes(model: &Model, screen: &PlanState) -> Vec<String> {
     let pins = screen.each().filter_map(|state| {
         let name = model.name_of(state.cluster, state.goal.group());
         Some((
-            if screen.has_others() { format!(" of {name}") } else { String::new() },
+            if screen.has_others() { format!(" in {name}") } else { String::new() },
             pin_changes::describe(&state.shown.plan)?,
         ))
     });
     notes.extend(
-        grouped_as_met(pins).into_iter().map(|(of, changes)| format!("Pins{of} afterwards: {}", changes.join(", "))),
+        grouped_as_met(pins).into_iter().map(|(of, changes)| format!("Pin changes{of}: {}", changes.join(", "))),
     );
     if !screen.why.is_empty() {
         notes.push(format!("Reason: {}", clean(&screen.why)));

@@ -85,20 +85,20 @@ pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result
     let names_others = |plan: &PlanState| plan.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));
     let why = match (action, screen.chosen_part()) {
         (Action::WholeDeploy, _) if !options.whole_deploy && !screen.each().any(names_others) => {
-            "this plan leaves out no service of the same deploy".to_owned()
+            "this plan already includes every service from that deploy".to_owned()
         }
-        (Action::MarkAll, _) if !screen.each().any(PlanState::offers_parts) => "no part is left out".to_owned(),
+        (Action::MarkAll, _) if !screen.each().any(PlanState::offers_parts) => {
+            "every setting is already included".to_owned()
+        }
         (Action::AllAtOnce, _) if screen.options.care.canary.is_some() => "this plan has a canary".to_owned(),
         (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|plan| plan.can_hurry(model)) => {
-            "it is only for a rollback, and never for a database".to_owned()
+            "only available in a rollback, and never for a database".to_owned()
         }
         (Action::Values, _) if screen.shown.plan.deploy.is_some() => {
-            "this plan shows variables by name only".to_owned()
+            "this plan shows only the names of environment variables".to_owned()
         }
-        (Action::Values, _) if screen.step_with_values().is_none() => {
-            "this plan restores nothing but images".to_owned()
-        }
-        (Action::ToggleFold, Some((_, part))) if part.obstacle.is_some() => format!("it {}", part.fate()),
+        (Action::Values, _) if screen.step_with_values().is_none() => "this plan restores only images".to_owned(),
+        (Action::ToggleFold, Some((_, part))) if part.obstacle.is_some() => format!("this setting {}", part.fate()),
         _ => return Ok(()),
     };
     Err(Unavailable::Obstacle(why))

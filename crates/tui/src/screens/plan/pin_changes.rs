@@ -10,7 +10,7 @@ use pinnace_core::text::sanitize::clean;
 
 use super::readiness::is_blocked;
 
-/// Names the pins that differ once the change is done: `api 2.8.1, web unpinned`.
+/// Names the pins that differ once the change is done: `api is pinned to 2.8.1, web is unpinned`.
 pub(super) fn describe(plan: &Plan) -> Option<String> {
     if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
         return None;
@@ -20,12 +20,13 @@ pub(super) fn describe(plan: &Plan) -> Option<String> {
 
     let mut changes = Vec::new();
     for scope in before.keys().chain(after.keys()).collect::<BTreeSet<&PinScope>>() {
+        let name = if *scope == PinScope::Group { plan.group.name.as_str() } else { scope.name() };
         match after.get(scope) {
             pin if pin == before.get(scope) => {}
-            Some(pin) if pin == MANIFEST => changes.push(format!("{} follows the manifest", scope.name())),
-            Some(pin) => changes.push(format!("{} {}", scope.name(), short(pin))),
-            None => changes.push(format!("{} unpinned", scope.name())),
+            Some(pin) if pin == MANIFEST => changes.push(format!("{name} follows the manifest")),
+            Some(pin) => changes.push(format!("{name} is pinned to {}", short(pin))),
+            None => changes.push(format!("{name} is unpinned")),
         }
     }
-    Some(if changes.is_empty() { "only their text changes".to_owned() } else { clean(&first_names(&changes)) })
+    Some(if changes.is_empty() { "text edits only".to_owned() } else { clean(&first_names(&changes)) })
 }

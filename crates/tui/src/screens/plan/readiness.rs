@@ -24,7 +24,7 @@ pub fn obstacle(model: &Model, screen: &PlanState) -> Option<String> {
     }
     let mut applied = screen.each().filter(|plan| !plan.is_left_out()).peekable();
     if applied.peek().is_none() {
-        return Some("nothing to do in any group".to_owned());
+        return Some("nothing to do in any of these plans".to_owned());
     }
     applied.find_map(|plan| {
         let group = model.name_of(plan.cluster, plan.goal.group());
@@ -41,10 +41,10 @@ fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
         Some(Need::Locked(_) | Need::ReadOnly) => None,
         // First: whatever else stands in the way cannot be mended without the cluster.
         _ if cluster.world.link != ConnectionState::Live => {
-            Some(format!("cluster {} does not answer", cluster.title()))
+            Some(format!("cluster {} is not responding", cluster.title()))
         }
         Some(Need::Incomplete | Need::Checking | Need::Stale(_)) => None,
-        Some(Need::NothingToDo) if screen.offers_parts() => Some("choose a part first".to_owned()),
+        Some(Need::NothingToDo) if screen.offers_parts() => Some("select a setting to restore first".to_owned()),
         _ => cluster.world.degradation().and_then(|limit| limit.obstacle(model.offset)),
     };
     of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))
@@ -65,13 +65,13 @@ fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let why = if plan.steps.iter().any(|step| step.via().is_some() || has_peers(step)) {
         "the database decides the order of this plan"
     } else if plan.kind == PlanKind::Nodes {
-        "the order of a plan for nodes is fixed"
+        "the steps of a node plan cannot be reordered"
     } else if action == Action::MoveUnitUp && screen.at == 0 && plan.steps.len() > 1 {
-        "it is already the first step"
+        "this is already the first step"
     } else if action == Action::MoveUnitDown && screen.at + 1 == plan.steps.len() && screen.at > 0 {
-        "it is already the last step"
+        "this is already the last step"
     } else if screen.at >= plan.steps.len() {
-        "the cursor is on a finding, which has no place in the order"
+        "select a step to move; findings cannot be moved"
     } else {
         let moves = plan.steps.iter().filter(|step| step.action != StepAction::None).count();
         return if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) };
@@ -84,13 +84,13 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     let group = &screen.shown.plan.group;
     let is_known = || model.clusters[screen.cluster].world.has_control_plane(group) || screen.is_delegated();
     if !matches!(screen.goal, Goal::Pins { .. } | Goal::Refresh { .. }) {
-        Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
+        Err(Unavailable::Obstacle("only available for a pin change or a refresh".to_owned()))
     } else if let Some(why) = closed_way(screen) {
         Err(Unavailable::Obstacle(why))
     } else if group.kind == GroupKind::Database && is_known() {
         Ok(())
     } else {
-        Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()))
+        Err(Unavailable::Obstacle("no control plane is known for these services".to_owned()))
     }
 }
 
@@ -126,25 +126,25 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 
         Action::EndWatch => screen.watched_change(model).map(drop),
         Action::SavePlan | Action::Copy if plan.deploy.is_some() => Err(Unavailable::Obstacle(
-            "a hotfix or restore cannot be saved or copied: its plan has no values".to_owned(),
+            "a hotfix or restore cannot be saved or copied, because its plan omits the values".to_owned(),
         )),
         Action::StartFirst | Action::Credentials if plan.deploy.is_some() => {
-            Err(Unavailable::Obstacle("a hotfix or restore has no such choice".to_owned()))
+            Err(Unavailable::Obstacle("not available for a hotfix or restore".to_owned()))
         }
         Action::StopFirst if plan.deploy.is_some() && !has_pace(plan) => {
             Err(Unavailable::Obstacle("this plan keeps the service's update order".to_owned()))
         }
         Action::Canary if plan.deploy.is_some() && !chosen_pace(screen).allows_canary() => {
-            Err(Unavailable::Obstacle("it cannot keep the pace that you chose".to_owned()))
+            Err(Unavailable::Obstacle("a canary cannot be combined with the update pace that you chose".to_owned()))
         }
         Action::LeaveOut => screen.step_to_leave_out().map(drop),
         Action::Via => check_via(model, screen),
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
         Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
-        Action::StopFirst if !screen.each().any(|plan| offers_stop_first(model, plan)) => {
-            Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
-        }
+        Action::StopFirst if !screen.each().any(|plan| offers_stop_first(model, plan)) => Err(Unavailable::Obstacle(
+            "no service in this plan is start-first with tasks that could conflict".to_owned(),
+        )),
         Action::Override
             if screen.each().flat_map(|plan| &plan.shown.plan.findings).all(|finding| finding.guess.is_none()) =>
         {
@@ -194,14 +194,16 @@ fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<Strin
             "no image changes"
         }
         Action::StepMode if plan.active().count() == 1 => {
-            "it pauses between services, and this plan has one: the engine cannot pause within it"
+            "this plan has only one service, and Docker cannot pause within a service"
         }
-        Action::Credentials | Action::StartFirst if screen.is_delegated() => "the control plane writes the specs",
+        Action::Credentials | Action::StartFirst if screen.is_delegated() => {
+            "not available when the control plane makes the change"
+        }
         Action::StartFirst
             if options.replacing != UpdateOrderOption::StartFirst
                 && steps.all(|(_, service)| service.policy.start_first || forbids_start_first(service).is_some()) =>
         {
-            "each service is start-first already, or its tasks could clash"
+            "every service is already start-first, or its tasks could conflict"
         }
         Action::Credentials
             if steps.all(|(placed, _)| {
@@ -209,7 +211,7 @@ fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<Strin
                     .is_ok_and(|image| one.facts.login(&image.host).known() == Some(&false))
             }) =>
         {
-            "you have no login for these images"
+            "you have no registry credentials for these images"
         }
         _ => return None,
     };

@@ -18,24 +18,24 @@ pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, 
     let key = |action| model.key(KeyContext::Plan, action);
     let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
     if let Some(name) = silent_cluster(model, screen) {
-        return Some((StyleRole::Waiting, format!("Cluster {name} does not answer; nothing can be applied now.")));
+        return Some((StyleRole::Waiting, format!("Cluster {name} is not responding; nothing can be applied now.")));
     }
     if screen.follows.is_some() {
-        return Some((StyleRole::Waiting, "Ending the watch; this plan follows …".to_owned()));
+        return Some((StyleRole::Waiting, "Ending the previous change; this plan is applied next …".to_owned()));
     }
     if screen.waits_for_journal(model) {
-        return Some((StyleRole::Dim, "The change before it has ended; planning again …".to_owned()));
+        return Some((StyleRole::Dim, "The previous change has ended; planning again …".to_owned()));
     }
     if screen.watched_change(model).is_ok() {
         let text = format!(
-            "The change before it is only being watched: {} ends that, and applies this.",
+            "The previous change is only being watched. Press {} to end it and apply this plan.",
             key(Action::EndWatch)
         );
         return Some((StyleRole::Hint, text));
     }
     match &worst.fresh {
         Freshness::Stale(moved) => {
-            Some((StyleRole::Failing, format!("Stale: {moved}. Press {} to plan again.", key(Action::Refresh))))
+            Some((StyleRole::Failing, format!("Out of date: {moved}. Press {} to plan again.", key(Action::Refresh))))
         }
         Freshness::Incomplete => {
             let waited = worst.waits.map(|since| model.now.since(since)).filter(|waited| waited.as_secs() > 0);
@@ -43,7 +43,7 @@ pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, 
             Some((StyleRole::Dim, waits(worst) + &waited))
         }
         _ if screen.has_others() && screen.each().all(PlanState::is_left_out) => {
-            Some((StyleRole::Text, "Nothing to apply in any group.".to_owned()))
+            Some((StyleRole::Text, "Nothing to apply in any of these plans.".to_owned()))
         }
         _ if !screen.has_others() && screen.is_left_out() && !screen.shown.plan.steps.is_empty() => {
             Some((StyleRole::Text, sentence::statement(&screen.shown.plan.headline())))
@@ -76,11 +76,11 @@ fn waits(screen: &PlanState) -> String {
     let word = match wants.iter().next() {
         Some(FactQuery::Tasks(_)) => "past tasks",
         Some(FactQuery::Record(_)) => "an earlier change",
-        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "the details of the images",
+        Some(FactQuery::ImageInfo(_) | FactQuery::Date(_)) => "image details",
         Some(FactQuery::Digest(_)) => "whether the registry still has the old image",
         Some(FactQuery::Signature(_)) => "signatures",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
-        Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
+        Some(FactQuery::Build(_) | FactQuery::Local(_) | FactQuery::Public(_)) => "image details from Docker",
         _ => "the journal",
     };
     format!("Reading {word} …")

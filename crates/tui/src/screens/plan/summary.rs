@@ -25,7 +25,7 @@ pub(super) fn of(model: &Model, screen: &PlanState) -> PlanSummary {
     let plans: Vec<&Plan> = screen.each().map(|state| &state.shown.plan).collect();
     let groups = plans.iter().filter(|plan| plan.active().next().is_some()).count();
     let when =
-        if groups > 1 && !screen.shown.plan.refresh { "afterwards and group by group, " } else { "afterwards, " };
+        if groups > 1 && !screen.shown.plan.refresh { "afterwards, one group at a time, " } else { "afterwards, " };
     let how =
         vec![(StyleRole::Text, when.to_owned()), (StyleRole::Key, model.key(KeyContext::Change, Action::Rollback))];
     PlanSummary {

@@ -54,8 +54,8 @@ impl PlanState {
         let mut local = model.clusters[self.cluster].local_changes.iter();
         let local = local.rfind(|local| local.plan.group == *self.goal.group() && local.is_at_work());
         let why = match local {
-            _ if !self.shown.plan.waits_for_change() => "this plan waits for no change",
-            _ if self.has_others() => "it works only in the plan of one group",
+            _ if !self.shown.plan.waits_for_change() => "this plan is not waiting for another change",
+            _ if self.has_others() => "only available in a plan for a single stack, database or service",
             _ if self.fresh == Freshness::Incomplete => return Err(Unavailable::Stale),
             _ if !self.only_waits() => "this plan would still be blocked",
             Some(local) if !local.progress.is_only_watched(&local.plan) => {
@@ -84,7 +84,7 @@ impl PlanState {
         let (outcome, _) = before.progress.ended.as_ref()?;
         let seen = self.follows.take()?.seen;
         Some(if *outcome != ChangeState::Done {
-            Err(format!("the change before it ended as {}", outcome.label()))
+            Err(format!("the previous change ended: {}", outcome.label()))
         } else if has_news(&self.shown.plan, &seen) {
             Err("the plan has changed".to_owned())
         } else {

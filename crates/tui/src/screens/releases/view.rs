@@ -56,7 +56,7 @@ fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)>
     Some(if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
         (StyleRole::Warning, loss.describe())
     } else if !world.keeps_releases() {
-        let text = format!("This swarm keeps no releases. To start, run {}.", Command::EnableReleases);
+        let text = format!("Releases are not enabled in this swarm. To enable them, run {}.", Command::EnableReleases);
         (StyleRole::Text, model.invocation(screen.cluster).sentence(&text))
     } else if screen.is_proposing || world.release_query(&screen.group).is_some() {
         (StyleRole::Waiting, "reading the releases …".to_owned())
@@ -65,7 +65,7 @@ fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)>
     } else if !releases.skipped.is_empty() {
         (StyleRole::Warning, releases.skipped.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
     } else if releases.kept.is_empty() {
-        (StyleRole::Text, "No release yet. One is stored once the services work.".to_owned())
+        (StyleRole::Text, "No releases yet. A release is stored once the services are working.".to_owned())
     } else {
         return None;
     })

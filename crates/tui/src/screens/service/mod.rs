@@ -190,7 +190,7 @@ impl Screen for ServiceState {
                 Ok(Intent::plan(self.cluster, goal))
             }
             Action::Why if self.tab == ServiceTab::Placement => {
-                Err(Unavailable::Obstacle("it is shown already".to_owned()))
+                Err(Unavailable::Obstacle("the placement tab is already open".to_owned()))
             }
             Action::Why if commands::is_pending(model, selection) => Ok(Intent::Local(action)),
             Action::Why => commands::open_activity(selection),

@@ -122,7 +122,7 @@ pub(crate) fn others(found: &PlacementDiagnosis, count: usize) -> String {
         if nodes > 0 {
             let lacks = match condition {
                 PlacementCondition::Available => "not active".to_owned(),
-                PlacementCondition::MaxPerNode(most) => format!("with the maximum of {most}"),
+                PlacementCondition::MaxPerNode(most) => format!("already at the limit of {most}"),
                 _ => format!("without {}", clean(&condition.to_string())),
             };
             parts.push((nodes, lacks));
@@ -154,7 +154,7 @@ pub(crate) fn command(model: &Model, screen: &ServiceState) -> Option<String> {
 
 /// Describes the node or the remedy under the cursor in full, else the whole diagnosis.
 pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
-    let Some(found) = &screen.placement else { return vec!["nothing is known of its placement yet".to_owned()] };
+    let Some(found) = &screen.placement else { return vec!["no placement information yet".to_owned()] };
     let line = lines(model, screen).into_iter().nth(screen.scroll.at);
     if let Some(remedy) = line.as_ref().and_then(|line| line.remedy(found)) {
         return vec![clean(&remedy.text), String::new(), command_line(model, screen, remedy).unwrap_or_default()];
@@ -166,7 +166,7 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
         for (at, (condition, check)) in found.conditions.iter().zip(&node.checks).enumerate() {
             let state = match check.state {
                 ConditionState::Met => "met",
-                ConditionState::Refused if node.counted_by == Some(at) => "not met; the engine counts the node by this",
+                ConditionState::Refused if node.counted_by == Some(at) => "not met; Docker reports this reason",
                 ConditionState::Refused => "not met",
                 ConditionState::Unknown => "not known",
             };
@@ -177,23 +177,23 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     let mut text = Vec::new();
     for reason in &found.pending {
         text.push(format!("{} {} pending", reason.tasks, plural(usize::try_from(reason.tasks).unwrap_or(2), "task")));
-        text.push(format!("engine   {}", clean(&reason.engine)));
+        text.push(format!("Docker   {}", clean(&reason.engine)));
         text.push(format!(
-            "here     {}",
+            "pinnace  {}",
             if reason.computed.is_empty() { "no reason known" } else { &reason.computed }
         ));
     }
     text.extend(found.notes.iter().map(|note| clean(note)));
-    if text.is_empty() { vec!["no task waits for a node".to_owned()] } else { text }
+    if text.is_empty() { vec!["no task is waiting for a node".to_owned()] } else { text }
 }
 
 /// Describes a verdict in a clause.
 pub(crate) fn verdict(verdict: NodeVerdict) -> &'static str {
     match verdict {
-        NodeVerdict::Fits => "one more task fits",
-        NodeVerdict::Unknown => "nothing known refuses a task, but not everything is known",
-        NodeVerdict::Refused => "no task fits",
-        NodeVerdict::NoTask => "the service gets no task here",
-        NodeVerdict::HasTask => "has its task",
+        NodeVerdict::Fits => "can run one more task",
+        NodeVerdict::Unknown => "no known obstacle, but some conditions could not be checked",
+        NodeVerdict::Refused => "cannot run a task",
+        NodeVerdict::NoTask => "the service is not scheduled on this node",
+        NodeVerdict::HasTask => "already has its task",
     }
 }

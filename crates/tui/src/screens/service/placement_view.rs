@@ -17,7 +17,7 @@ const WIDEST: usize = 28;
 
 pub(super) fn table(model: &Model, screen: &ServiceState, panes: &Panes) -> Table {
     let Some(found) = &screen.placement else {
-        return Table::empty(StyleRole::Dim, "nothing is known of its placement");
+        return Table::empty(StyleRole::Dim, "no placement information");
     };
     // A condition that every node meets says least.
     let condition = |(at, condition): (usize, &PlacementCondition)| {

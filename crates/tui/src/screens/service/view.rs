@@ -39,7 +39,7 @@ fn tabs(screen: &ServiceState) -> StyledText {
 fn pane<'a>(model: &'a Model, world: &World, screen: &ServiceState, lines: usize) -> Pane<'a> {
     let Some((service, health)) = world.services.get(&screen.service).zip(world.health(&screen.service)) else {
         let mut pane = Pane::new(model, Title::default());
-        pane.paragraph(StyleRole::Failing, "This service is gone. Its changes list what it ran.");
+        pane.paragraph(StyleRole::Failing, "This service no longer exists. The changes tab lists what it ran.");
         return pane;
     };
     let tasks = format!("{}/{} tasks running", health.running, health.desired);
@@ -51,7 +51,7 @@ fn tasks_table(model: &Model, world: &World, screen: &ServiceState, panes: &Pane
     let (all, order) = (world.tasks(&screen.service), screen.task_order(world));
     if order.is_empty() {
         let is_known = !world.services.contains_key(&screen.service) || world.knows_history(&screen.service);
-        return Table::empty(StyleRole::Dim, if is_known { "no tasks" } else { "reading its tasks …" });
+        return Table::empty(StyleRole::Dim, if is_known { "no tasks" } else { "reading the tasks …" });
     }
     let widest = &model.clusters[screen.cluster].widest;
     let task_at = |at: usize| all.get(*order.get(at)?);

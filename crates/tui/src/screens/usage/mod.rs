@@ -89,13 +89,13 @@ impl UsageState {
 pub(crate) fn question(model: &Model) -> Confirmation {
     Confirmation {
         what: ActionToConfirm::StartSampler,
-        title: "Start a sampler on every node?".to_owned(),
+        title: "Measure usage on every node?".to_owned(),
         lines: vec![
             format!("image  {}", clean(&model.config.settings.probe_image)),
             format!("mount  {SAMPLER_MOUNT}, read-only"),
             String::new(),
             format!(
-                "It is a temporary service without privileges. It ends when you quit, or after {}.",
+                "This starts a temporary, unprivileged service. It stops when you quit, or after {}.",
                 span(SAMPLER_LIFE)
             ),
         ],
@@ -120,7 +120,7 @@ impl Screen for UsageState {
         match action {
             Action::MeasureNodes if model.guard(self.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
             Action::MeasureNodes if model.clusters[self.cluster].world.is_sampling() => {
-                Err(Unavailable::Obstacle("the sampler runs already".to_owned()))
+                Err(Unavailable::Obstacle("the nodes are already being measured".to_owned()))
             }
             Action::MeasureNodes => Ok(Intent::Confirm(ActionToConfirm::StartSampler)),
             Action::Open => commands::open_service(selection),

@@ -36,7 +36,7 @@ impl<'a> ChangeView<'a> {
                 }
                 Some((_, Action::Redeploy)) => {
                     let key = self.model.key(KeyContext::Fleet, Action::Redeploy);
-                    format!("Press {key} on the group to restart all tasks.")
+                    format!("To restart all tasks, select the stack in the service list and press {key}.")
                 }
                 _ => hint::text(next, self.model, KeyContext::Change),
             };
@@ -143,7 +143,7 @@ impl<'a> ChangeView<'a> {
         let message = clean(&finding.message);
         let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent);
         match key.filter(|_| is_managed && self.seen.may_go_into_spec()) {
-            Some(key) => instruction(&format!("{message}; {key} makes this change permanent")),
+            Some(key) => instruction(&format!("{message}; press {key} to make this change permanent")),
             None if is_managed || finding.hint.is_empty() => instruction(&message),
             None => format!("{} {}", instruction(&message), hint::text(&finding.hint, self.model, KeyContext::Change)),
         }
@@ -223,7 +223,7 @@ impl<'a> ChangeView<'a> {
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
         let Some(step) = self.unit_of(at) else { return };
         let now = self.present(step).map(|now| format!(": {now}")).unwrap_or_default();
-        let text = format!("Another tool changed {} since{now}.", clean(&step.name));
+        let text = format!("Another tool has since changed {}{now}.", clean(&step.name));
         self.say(StyleRole::Waiting, &text, lines);
     }
 

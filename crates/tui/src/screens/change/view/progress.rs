@@ -52,7 +52,7 @@ impl ChangeView<'_> {
         let note = self.bar().unwrap_or_else(|| self.state());
         let plans = self.screen.plans(self.seen);
         let name = match plans[..] {
-            [] => format!("Change of {}", clean(&self.screen.group.name)),
+            [] => format!("Change to {}", clean(&self.screen.group.name)),
             _ => step_table::title(self.model, &plans, text_width(&note)),
         };
         Title::new(name).with_note(note)
@@ -77,7 +77,7 @@ impl ChangeView<'_> {
             (Some((state, _)), _) => styled(symbols::change(*state).1, state.label()),
             (None, Some(ChangeStage::Refused { .. })) => styled(StyleRole::Failing, "not started"),
             (None, _) if self.seen.is_left_open() => styled(StyleRole::Waiting, "unfinished"),
-            (None, _) if self.seen.progress.asking.is_some() => styled(StyleRole::Waiting, "waits for you"),
+            (None, _) if self.seen.progress.asking.is_some() => styled(StyleRole::Waiting, "needs your answer"),
             (None, Some(ChangeStage::Running { .. })) => styled(StyleRole::Updating, "rolling back"),
             (None, _) => styled(StyleRole::Updating, "starting"),
         }

@@ -112,7 +112,7 @@ impl ChangeView<'_> {
             && steps().next().is_none()
             && self.seen.plan.is_some_and(|plan| plan.pins_after != plan.pins_before)
         {
-            return styled(StyleRole::Text, " The pins are saved, and no task restarted.");
+            return styled(StyleRole::Text, " The pins were saved. No task was restarted.");
         }
         let is_certain = self.screen.batch.is_empty() && steps().all(|step| !step.effect.may_keep);
         let restarts = usize::try_from(steps().map(|step| step.effect.restarts).sum::<u64>()).unwrap_or(usize::MAX);
@@ -208,7 +208,7 @@ impl ChangeView<'_> {
             return vec![key, (StyleRole::Text, " rolls back all updates of this refresh".to_owned())];
         }
         if plans.len() > 1 && self.seen.has_ended() {
-            return vec![key, (StyleRole::Text, " rolls back the group of the selected row".to_owned())];
+            return vec![key, (StyleRole::Text, " rolls back the selected row's stack or service".to_owned())];
         }
         let is_partial = plan.active().any(|(at, _)| !progress.carries(at)) && plan.active().nth(1).is_some();
         if is_partial && !plan.is_irreversible() {

@@ -115,14 +115,14 @@ impl ChangeView<'_> {
             Some(Err(why)) => {
                 let error = if failed.error.is_empty() { "failed" } else { &failed.error };
                 self.say(StyleRole::Text, &format!("{name}: {error}"), lines);
-                return self.say(StyleRole::Waiting, &format!("its log cannot be read: {}", clean(why)), lines);
+                return self.say(StyleRole::Waiting, &format!("cannot read the task's log: {}", clean(why)), lines);
             }
             Some(Ok(entries)) if entries.is_empty() => {
                 return self.say(StyleRole::Dim, &format!("{name} {failed_first}, and wrote no log"), lines);
             }
             Some(Ok(entries)) => entries,
         };
-        self.say(StyleRole::Dim, &format!("{name} {failed_first}; its last lines:"), lines);
+        self.say(StyleRole::Dim, &format!("{name} {failed_first}; last log lines:"), lines);
         let most = if self.model.size.height < 30 { 4 } else { 10 };
         for entry in entries.iter().skip(entries.len().saturating_sub(most)) {
             let mut pen = self.pen();

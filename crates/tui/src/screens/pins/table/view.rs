@@ -312,7 +312,7 @@ fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Opt
     let placed = text.placed.iter().find(|placed| placed.finding.severity == Severity::Error)?;
     let key = model.config.keymap.keys_for(model.focus.screen, Action::PinView)?;
     let words = format!(
-        "Line {} of the text has an error, which {key} shows: {}",
+        "Line {} of the pins has an error (press {key} to see it): {}",
         text.line_of(placed.at.start) + 1,
         placed.finding.message
     );
@@ -339,7 +339,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
         }
         None if spec_pin.is_some() || table.is_edited(row) => {}
         None if text.is_some_and(|text| row.pin(&text.doc).is_none()) && model.focus.screen == KeyContext::Pins => {
-            let how = key(Action::Edit).map(|key| format!("; {key} sets one")).unwrap_or_default();
+            let how = key(Action::Edit).map(|key| format!("; press {key} to set one")).unwrap_or_default();
             facts.push(LabelledText::new(
                 "pin",
                 StyleRole::Dim,
@@ -365,11 +365,9 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     let arrows = key(Action::Left).zip(key(Action::Right)).filter(|_| outdated.offers.len() > 1);
     newer.extend(build.filter(|_| outdated.offers.len() == 1).map(|text| (StyleRole::Dim, text)));
     facts.extend((!outdated.offers.is_empty()).then_some(LabelledText { label: "newer", text: newer }));
-    facts.extend(
-        arrows.map(|(left, right)| {
-            LabelledText::new("", StyleRole::Dim, format!("{left} and {right} choose among them"))
-        }),
-    );
+    facts.extend(arrows.map(|(left, right)| {
+        LabelledText::new("", StyleRole::Dim, format!("press {left} or {right} to choose a version"))
+    }));
     // They say why a newer tag is not offered.
     let mut remarks = outdated.remarks();
     if let Some(remark) = table.remark(&outdated.name) {
@@ -383,7 +381,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
         facts.push(LabelledText::new(remark.kind.label(), StyleRole::Text, clean(&format!("{}{hint}", remark.text))));
     }
     if outdated.unread.contains(&Unread::Dates) && !outdated.is_pending {
-        remarks.extend(key(Action::Refresh).map(|key| format!("{key} reads the dates of all commits")));
+        remarks.extend(key(Action::Refresh).map(|key| format!("press {key} to load the dates of all commits")));
     }
     facts.extend(remarks.iter().map(|remark| LabelledText::new("", StyleRole::Dim, clean(remark))));
     facts
