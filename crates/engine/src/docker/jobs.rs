@@ -18,7 +18,7 @@ use super::{Docker, DockerError};
 
 const NAME_PREFIX: &str = "pinnace-";
 /// Why a job whose task is `shutdown` has no result. The engine gives no error for that.
-pub(super) const EVICTED: &str = "the job was stopped, because its node was drained or went down";
+pub(super) const EVICTED: &str = "the helper service was stopped, because its node was drained or went down";
 /// The label of a job; its value is the id of its change, and empty for a single question.
 const JOB: &str = "pinnace.job";
 /// The time that a command may take, with the start of its container.
@@ -30,6 +30,15 @@ const REMOVALS: u32 = 5;
 /// Returns whether a service is a job of pinnace. Its mode does not matter: earlier versions used a job mode.
 pub(super) fn is_job(service: &Service) -> bool {
     service.name.starts_with(NAME_PREFIX) && service.label(JOB).is_some()
+}
+
+/// Returns whether a name is that of a job of pinnace: it starts with `pinnace-` and contains a UUID, with or without
+/// hyphens. Events have no labels, so every job must be named this way to stay out of the history.
+pub(super) fn is_job_name(name: &str) -> bool {
+    let Some(rest) = name.strip_prefix(NAME_PREFIX) else { return false };
+    let hex_length = |part: &str| if part.bytes().all(|byte| byte.is_ascii_hexdigit()) { part.len() } else { 0 };
+    let lengths: Vec<usize> = rest.split('-').map(hex_length).collect();
+    lengths.contains(&32) || lengths.windows(5).any(|parts| parts == [8, 4, 4, 4, 12])
 }
 
 /// Returns whether a task's template, as JSON, is that of a job of pinnace.
@@ -71,7 +80,7 @@ impl Docker {
             "Mode": mode, "EndpointSpec": { "Mode": "dnsrr" },
         });
 
-        let what = "running a job";
+        let what = "running a helper service";
         let headers: Vec<_> = login.map(|header| ("x-registry-auth", header.reveal().to_owned())).into_iter().collect();
         let made = self.write(what, Method::POST, "/services/create", Bytes::from(spec.to_string()), &headers).await?;
         let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
@@ -90,17 +99,17 @@ impl Docker {
             let output = tokio::time::timeout(timeout, work).await;
             let removed = docker.remove_job(&name).await;
             output
-                .unwrap_or_else(|_| Err(DockerError::timeout("running a job", timeout)))
+                .unwrap_or_else(|_| Err(DockerError::timeout("running a helper service", timeout)))
                 .and_then(|output| removed.map(|()| output))
         });
-        running.await.map_err(|error| DockerError::bad("running a job", error))?
+        running.await.map_err(|error| DockerError::bad("running a helper service", error))?
     }
 
     /// Waits for the end of a job's task, and returns the task.
     pub(super) async fn end_of_job(&self, job: &ServiceId) -> Result<Value, DockerError> {
         let path = format!("/tasks?{}", filters(&[("service", &[job.as_str()])]));
         loop {
-            let tasks: Value = self.get("running a job", &path).await?;
+            let tasks: Value = self.get("running a helper service", &path).await?;
             let has_ended = |task: &&Value| {
                 matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected" | "shutdown"))
             };
@@ -113,7 +122,8 @@ impl Docker {
 
     /// Lists the jobs of pinnace: their names, each with the id of its change.
     pub async fn jobs(&self) -> Result<Vec<(String, String)>, DockerError> {
-        let all: Value = self.get("reading the jobs", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
+        let all: Value =
+            self.get("listing the helper services", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
         let job = |service: &Value| {
             Some((service["Spec"]["Name"].as_str()?.to_owned(), service["Spec"]["Labels"][JOB].as_str()?.to_owned()))
         };
@@ -130,7 +140,7 @@ impl Docker {
     pub async fn remove_job(&self, name: &str) -> Result<(), DockerError> {
         let (path, mut left) = (format!("/services/{}", encoded(name)), REMOVALS);
         loop {
-            match self.write("removing a job", Method::DELETE, &path, Bytes::new(), &[]).await {
+            match self.write("removing a helper service", Method::DELETE, &path, Bytes::new(), &[]).await {
                 Err(fault) if fault.is_not_found() => return Ok(()),
                 Err(fault) if left > 1 && !fault.is_final() => left -= 1,
                 done => return done.map(drop),

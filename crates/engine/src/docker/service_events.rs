@@ -10,6 +10,7 @@ use pinnace_core::world::{Observation, ServiceEvent, ServiceEventKind};
 use super::client::Docker;
 use super::events::Event;
 use super::http_client::LongRequest;
+use super::service_lists::is_own_name;
 
 /// An engine whose clock is behind sends what it has at once, and then keeps the stream open.
 const EVENTS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -52,7 +53,7 @@ impl Docker {
 }
 
 fn kinds(event: &Event) -> Vec<ServiceEventKind> {
-    if event.kind != "service" || event.name.is_empty() || is_own_job(&event.name) || event.name == super::KEY_SERVICE {
+    if event.kind != "service" || event.name.is_empty() || is_own_name(&event.name) {
         return Vec::new();
     }
     if event.action == "remove" {
@@ -71,12 +72,6 @@ fn kinds(event: &Event) -> Vec<ServiceEventKind> {
     kinds
 }
 
-/// Events have no labels, so a job is known by the UUID in its name.
-fn is_own_job(name: &str) -> bool {
-    let id = name.strip_prefix("pinnace-").and_then(|rest| rest.trim_start_matches("ask-").get(..32));
-    id.is_some_and(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-'))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -92,10 +87,39 @@ mod tests {
         assert!(matches!(&found[0], ServiceEventKind::Image { to, .. } if to.ends_with("probe:v2")));
     }
 
+    fn removal_of(name: &str) -> Vec<ServiceEventKind> {
+        let event = serde_json::json!({
+            "Type": "service", "Action": "remove", "Actor": { "ID": "s1", "Attributes": { "name": name } },
+            "scope": "swarm", "time": 1, "timeNano": 1_000_000_000,
+        });
+        kinds(&read(event.to_string().as_bytes()).unwrap())
+    }
+
     #[test]
-    fn only_the_jobs_of_pinnace_are_left_out() {
-        assert!(is_own_job("pinnace-01a2b00c-8928-77bf-8969-6e76ebb0c6ef-probe"));
-        assert!(is_own_job("pinnace-ask-01a2b00c892877bf89696e76ebb0c6ef"));
-        assert!(!is_own_job("pinnace-recorder"));
+    fn every_helper_service_of_pinnace_is_left_out() {
+        let id = "01a2b00c-8928-77bf-8969-6e76ebb0c6ef";
+        for name in [
+            format!("pinnace-{id}-probe"),
+            format!("pinnace-{id}-backup"),
+            format!("pinnace-{id}-member-2"),
+            format!("pinnace-{id}-pull-12"),
+            format!("pinnace-ask-{}", id.replace('-', "")),
+            format!("pinnace-usage-1799136000-{id}"),
+            "pinnace-releases".to_owned(),
+        ] {
+            assert!(removal_of(&name).is_empty(), "{name}");
+        }
+    }
+
+    #[test]
+    fn services_of_users_with_similar_names_are_reported() {
+        for name in [
+            "pinnace-recorder",
+            "pinnace-usage-exporter",
+            "pinnace-releases-ui",
+            "preview-01a2b00c-8928-77bf-8969-6e76ebb0c6ef",
+        ] {
+            assert_eq!(removal_of(name), [ServiceEventKind::Removed], "{name}");
+        }
     }
 }

@@ -159,6 +159,11 @@ fn is_own(service: &Service) -> bool {
     super::jobs::is_job(service) || is_key_service(service)
 }
 
+/// Returns whether a name is that of a service which [`is_own`] hides. Events carry only the name of a service.
+pub(super) fn is_own_name(name: &str) -> bool {
+    super::jobs::is_job_name(name) || name == super::KEY_SERVICE
+}
+
 /// Converts entries in their order; a long list on two threads, because the first screen waits for it.
 fn in_halves<E: Sync, T: Send>(entries: &[E], convert: impl Fn(&E) -> T + Sync) -> Vec<T> {
     let all = |entries: &[E]| entries.iter().map(&convert).collect::<Vec<T>>();
