@@ -32,13 +32,13 @@ pub enum DockerError {
     #[error("{what}: {message}")]
     Http { what: String, status: u16, message: String },
     /// The answer cannot be parsed.
-    #[error("{what}: the answer cannot be read: {why}")]
+    #[error("{what}: the response cannot be read: {why}")]
     BadAnswer { what: String, why: String },
     /// Something else than a Docker Engine answers at the address.
-    #[error("what answers at {address} is not a Docker Engine")]
+    #[error("the server at {address} is not a Docker daemon")]
     NotAnEngine { address: String },
     /// The engine is older than every engine whose answers pinnace understands.
-    #[error("the engine at {address} is too old: its API version is {api}, and pinnace needs {OLDEST_API}")]
+    #[error("Docker at {address} is too old: its API version is {api}, and pinnace needs {OLDEST_API}")]
     TooOld {
         address: String,
         /// The newest API version that the engine speaks.
@@ -59,7 +59,7 @@ pub enum DockerError {
         why: String,
     },
     /// Writes are disabled (`--read-only`); nothing was sent.
-    #[error("{what}: pinnace is read-only here")]
+    #[error("{what}: pinnace is in read-only mode")]
     ReadOnly { what: String },
 }
 
@@ -157,9 +157,9 @@ impl DockerError {
     /// Describes a refused write of a deploy.
     pub(crate) fn as_refusal(&self) -> Problem {
         let hint = if self.says("network") && self.says("not found") {
-            "after `docker stack rm`, Docker keeps a network until its last task has stopped: wait for that, and deploy again"
+            "after `docker stack rm`, Docker keeps a network until its last task has stopped: wait, then deploy again"
         } else {
-            "correct the file, and deploy it again"
+            "correct the stack file, and deploy again"
         };
         Problem::new(self.to_string(), hint)
     }
@@ -226,17 +226,17 @@ impl DockerError {
             return problem.why;
         }
         let why = if self.is_not_manager() {
-            "this engine is a worker of its swarm; only managers can show and change it"
+            "this node is a worker; only a manager can show and change the swarm"
         } else if self.is_not_in_swarm() {
-            "this engine is not in a swarm"
+            "this node is not in a swarm"
         } else if self.is_locked() {
             "the swarm is locked on this manager"
         } else if self.lost_leader_now() {
             "the managers have just lost their leader, and are electing a new one"
         } else if self.is_no_leader() {
-            "this manager has no leader: an election, too few managers, or it is cut off"
+            "this manager sees no leader: an election is running, quorum is lost, or the manager is cut off"
         } else if self.is_unsupported_api() {
-            "this engine no longer understands the calls of this pinnace"
+            "Docker no longer supports the API version that pinnace uses"
         } else if let Self::Unreachable { address, kind, why, .. } = self {
             return unreachable_statement(*kind, address, why);
         } else if let Self::Broken { address, why, .. } = self {
@@ -259,44 +259,52 @@ impl DockerError {
                 return hint;
             }
             Self::Unreachable { kind, address, .. } => return unreachable_hint(*kind, address),
-            Self::Broken { .. } => "check the engine and the network; pinnace tries again",
-            Self::Timeout { .. } => "check the engine's host and the network; the managers may be electing a leader",
+            Self::Broken { .. } => "check the Docker daemon and the network; pinnace tries again",
+            Self::Timeout { .. } => "check the Docker host and the network; the managers may be electing a leader",
             Self::ReadOnly { .. } => "start pinnace without --read-only to change anything",
-            Self::Disk { .. } => "free space, or fix the folder; XDG_STATE_HOME sets another one",
+            Self::Disk { .. } => "free some disk space, fix the folder, or set XDG_STATE_HOME to another folder",
             Self::JournalEntry { .. } => {
-                return format!("{} says what the entry affects, and how to fix it", Command::CheckJournal);
+                return format!("{} shows what the entry affects, and how to fix it", Command::CheckJournal);
             }
-            Self::BadAnswer { .. } => "update pinnace, or report this answer: it is not as the engine's API defines it",
+            Self::BadAnswer { .. } => "update pinnace, or report a bug: the response does not match Docker's API",
             Self::NotAnEngine { .. } => "check the address and its port: another program listens there",
-            Self::TooOld { .. } => "update the engine to Docker 20.10 or newer, or connect to a newer manager",
+            Self::TooOld { .. } => "upgrade Docker to 20.10 or newer, or connect to a newer manager",
             Self::Http { .. } if self.is_not_manager() => {
                 "connect to a manager of this swarm, or promote this node: docker node promote"
             }
             Self::Http { .. } if self.is_not_in_swarm() => {
                 "connect to a swarm manager, or create a swarm here: docker swarm init"
             }
-            Self::Http { .. } if self.is_locked() => "unlock it on its host: docker swarm unlock",
-            Self::Http { .. } if self.lost_leader_now() => "wait: that takes a few seconds, and pinnace tries again",
-            Self::Http { .. } if self.is_unsupported_api() => "update pinnace: the engine is newer",
+            Self::Http { .. } if self.is_locked() => "unlock the swarm on that manager: docker swarm unlock",
+            Self::Http { .. } if self.lost_leader_now() => {
+                "wait: an election takes a few seconds, and pinnace tries again"
+            }
+            Self::Http { .. } if self.is_unsupported_api() => {
+                "update pinnace to a version that supports this Docker version"
+            }
             Self::Http { .. } if self.is_no_leader() => {
-                "ask another manager; if none has a leader, start managers until more than half of them run; only if they are gone for good, run `docker swarm init --force-new-cluster` on one that is left"
+                "try another manager; if none sees a leader, start managers until more than half are running; only if \
+                 they are lost for good, run `docker swarm init --force-new-cluster` on a remaining manager"
             }
             Self::Http { .. } if self.is_out_of_sequence() => {
-                "the object changed in the meantime; look at it, and try again"
+                "the object changed in the meantime; check its current state, and try again"
             }
             Self::Http { .. } if self.says("DeadlineExceeded") || self.says("deadline exceeded") => {
-                "check the managers: an election, or one is unreachable; look at the swarm before you try again"
+                "the managers may be electing a leader, or one is unreachable; check the swarm before you try again"
             }
             Self::Http { status: 401 | 403, .. } if self.says("/configs") => {
-                "allow this call in the proxy or plugin in front of the engine, or use `--journal disk`: only this machine then has the journal"
+                "allow this call in the proxy or plugin in front of Docker, or use `--journal disk` to keep \
+                 the journal on this machine only"
             }
             Self::Http { status: 401 | 403, .. } => {
-                "allow this call in the proxy or authorization plugin in front of the engine"
+                "allow this call in the proxy or authorization plugin in front of Docker"
             }
-            Self::Http { status: 404, .. } => "refresh: the object does not exist, or no longer exists",
-            Self::Http { status: 409, .. } => "the name already exists; look at it, and try again",
-            Self::Http { status: 400..500, .. } => "read the message: the engine refused the request",
-            Self::Http { .. } => "read the engine's log on its host (journalctl -u docker)",
+            Self::Http { status: 404, .. } => "the object does not exist or was removed; check the name, and try again",
+            Self::Http { status: 409, .. } => "the name is already in use; check the existing object, and try again",
+            Self::Http { status: 400..500, .. } => {
+                "Docker refused the request; fix the cause in the message, and try again"
+            }
+            Self::Http { .. } => "read the Docker daemon's log on its host: journalctl -u docker",
         };
         hint.to_owned()
     }
@@ -304,33 +312,33 @@ impl DockerError {
 
 // Certificates that engine or client refuse: the problem in few words, and the advice.
 
-const RENEW: &str = "renew the certificate on the engine's host, or correct this machine's clock if it is wrong";
-const REPLACE: &str =
-    "provide a client certificate that the engine trusts: cert.pem and key.pem in DOCKER_CERT_PATH or the context";
+const RENEW: &str = "renew the certificate on the Docker host, or correct this machine's clock if it is wrong";
+const REPLACE: &str = "provide a client certificate that the Docker daemon trusts: \
+    cert.pem and key.pem in DOCKER_CERT_PATH or the context";
 
 /// What rustls says of a failed handshake, the more special first. Engines before 23.0 answer every client certificate that they
 /// refuse, and a missing one, by `BadCertificate`.
 const PROBLEMS: [(&str, &str, &str); 8] = [
-    ("peer certificate: certificate expired", "the engine's certificate has expired", RENEW),
-    ("peer certificate: certificate not valid yet", "the engine's certificate is not valid yet", RENEW),
+    ("peer certificate: certificate expired", "the daemon's certificate has expired", RENEW),
+    ("peer certificate: certificate not valid yet", "the daemon's certificate is not valid yet", RENEW),
     (
         "peer certificate: certificate not valid for name",
-        "the engine's certificate is for another host",
-        "connect by a name or an address in the certificate, or renew it with this one",
+        "the daemon's certificate is for another host",
+        "connect with a name or address that the certificate lists, or reissue it for this host",
     ),
     (
         "invalid peer certificate",
-        "the engine's certificate is not signed by a known CA",
-        "provide the CA that signed the engine's certificate: ca.pem in DOCKER_CERT_PATH or the context",
+        "the daemon's certificate is not signed by a known CA",
+        "provide the CA that signed the daemon's certificate: ca.pem in DOCKER_CERT_PATH or the context",
     ),
     (
         "fatal alert: CertificateExpired",
-        "the engine refuses this client's certificate: it has expired",
+        "the client certificate has expired",
         "renew the client certificate: cert.pem and key.pem in DOCKER_CERT_PATH or the context",
     ),
-    ("fatal alert: UnknownCA", "the engine refuses this client's certificate: another CA signed it", REPLACE),
-    ("fatal alert: CertificateRequired", "the engine demands a client certificate", REPLACE),
-    ("fatal alert: BadCertificate", "the engine refuses this client's certificate, or needs one", REPLACE),
+    ("fatal alert: UnknownCA", "the daemon does not trust the CA that signed the client certificate", REPLACE),
+    ("fatal alert: CertificateRequired", "the daemon requires a client certificate", REPLACE),
+    ("fatal alert: BadCertificate", "the client certificate is missing, or the daemon refuses it", REPLACE),
 ];
 
 // Engines that cannot be reached: the cause in few words, and the advice.
@@ -339,20 +347,37 @@ const PROBLEMS: [(&str, &str, &str); 8] = [
 pub(super) fn ssh_hint(why: &str, address: &str) -> Option<String> {
     let host = address.strip_prefix("ssh://")?;
     let login = host.split('/').next().unwrap_or_default();
-    Some(if why.contains("Permission denied") || why.contains("Too many authentication failures") {
+    let machine = login.rsplit('@').next().unwrap_or_default();
+    Some(if let Some(hint) = remote_socket_hint(why, machine) {
+        hint
+    } else if why.contains("Permission denied") || why.contains("Too many authentication failures") {
         format!("load the key that {login} accepts into your agent: ssh-add")
     } else if why.contains("Host key verification failed") {
         format!("check the host's key and accept it: ssh ssh://{login}")
     } else if why.contains("docker: not found") || why.contains("docker: command not found") {
-        format!("install the docker command on {login}: pinnace reaches the engine through it")
-    } else if why.contains("docker daemon socket") || why.contains("Docker daemon socket") || why.contains("docker API")
-    {
-        format!("let the user of this login use the engine on {login}: usually the group docker")
+        format!("install the Docker CLI on {machine}: pinnace needs it to reach the daemon over SSH")
     } else if why.contains("connection closed") {
         return None;
     } else {
-        format!("try the login by hand: ssh ssh://{login} docker version")
+        format!("test the SSH connection: ssh ssh://{login} docker version")
     })
+}
+
+/// Returns the advice for an SSH login that worked, but whose Docker CLI could not open the daemon's socket.
+///
+/// The CLI's wording depends on its version and on the call that failed first. No message of `ssh` has these phrases.
+fn remote_socket_hint(why: &str, machine: &str) -> Option<String> {
+    let why = why.to_ascii_lowercase();
+    let has_any = |phrases: &[&str]| phrases.iter().any(|phrase| why.contains(phrase));
+    if !has_any(&["dial unix", "connect to the docker daemon", "connect to the docker api"]) {
+        None
+    } else if has_any(&["permission denied"]) {
+        Some(format!("add the SSH user to the docker group on {machine}, or run pinnace there with sudo"))
+    } else if has_any(&["connection refused", "no such file", "daemon running", "daemon is running"]) {
+        Some(format!("check that the Docker daemon is running on {machine}: systemctl status docker"))
+    } else {
+        None
+    }
 }
 
 /// Says in few words why an engine cannot be reached.
@@ -361,8 +386,8 @@ pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &st
     let (why, rest) = why.split_once(';').unwrap_or((why, ""));
     let statement = match kind {
         io::ErrorKind::NotFound => format!("{address} does not exist"),
-        io::ErrorKind::PermissionDenied => format!("you may not use {address}"),
-        io::ErrorKind::ConnectionRefused => format!("nothing listens at {address}"),
+        io::ErrorKind::PermissionDenied => format!("permission denied for {address}"),
+        io::ErrorKind::ConnectionRefused => format!("nothing is listening at {address}"),
         _ => format!("{address} cannot be reached: {}", why.split(" (os error").next().unwrap_or_default()),
     };
     if rest.is_empty() { statement } else { format!("{statement};{rest}") }
@@ -372,15 +397,17 @@ pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &st
 pub(super) fn unreachable_hint(kind: io::ErrorKind, address: &str) -> String {
     match kind {
         io::ErrorKind::NotFound => {
-            "check that Docker is installed and runs here, or name another engine with --host or --context".to_owned()
+            "check that Docker is installed and running, or choose another daemon with --host or --context".to_owned()
         }
         io::ErrorKind::PermissionDenied => match owning_group(address).as_deref() {
             Some("root") => "use sudo: only root may use this socket".to_owned(),
-            Some(group) => format!("use sudo, or let an administrator add you to the group {group}"),
+            Some(group) => format!("use sudo, or ask an administrator to add you to the group {group}"),
             None => "use sudo, or join the group that owns the socket (usually docker)".to_owned(),
         },
-        io::ErrorKind::ConnectionRefused => "check that the engine runs there: systemctl status docker".to_owned(),
-        _ => "check the address, the network and the firewall between this machine and the engine".to_owned(),
+        io::ErrorKind::ConnectionRefused => {
+            "check that the Docker daemon is running there: systemctl status docker".to_owned()
+        }
+        _ => "check the address, the network and the firewall between this machine and the Docker host".to_owned(),
     }
 }
 
@@ -506,16 +533,55 @@ mod tests {
             DockerError::Unreachable { what: "reading nodes".to_owned(), address: address.to_owned(), kind, why }
         };
         let denied = fault(io::ErrorKind::PermissionDenied, &address);
-        assert_eq!(denied.why(), format!("you may not use {address}"));
+        assert_eq!(denied.why(), format!("permission denied for {address}"));
         // The folder belongs to whoever runs this test.
         let group = owning_group(&address).unwrap();
         assert!(denied.hint().contains(if group == "root" { "only root may use" } else { group.as_str() }));
         let alone = unreachable_statement(io::ErrorKind::ConnectionRefused, "a", "refused; no other manager answers");
-        assert_eq!(alone, "nothing listens at a; no other manager answers");
+        assert_eq!(alone, "nothing is listening at a; no other manager answers");
         assert!(fault(io::ErrorKind::PermissionDenied, "unix:///none").hint().contains("usually docker"));
         assert_eq!(
             fault(io::ErrorKind::TimedOut, "tcp://m:2375").why(),
             "tcp://m:2375 cannot be reached: Permission denied"
         );
+    }
+
+    fn hint_over_ssh(why: &str) -> String {
+        let address = "ssh://deploy@mgr-1".to_owned();
+        DockerError::Broken { what: "reading nodes".to_owned(), address, why: why.to_owned() }.hint()
+    }
+
+    #[test]
+    fn an_ssh_user_without_access_to_the_socket_is_advised_to_join_the_group() {
+        for why in [
+            "failed to open the raw stream connection: dial unix /var/run/docker.sock: connect: permission denied",
+            "Got permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock",
+            "permission denied while trying to connect to the Docker daemon socket at unix:///var/run/docker.sock",
+            "permission denied while trying to connect to the docker API at unix:///var/run/docker.sock",
+        ] {
+            let expected = "add the SSH user to the docker group on mgr-1, or run pinnace there with sudo";
+            assert_eq!(hint_over_ssh(why), expected, "{why}");
+        }
+    }
+
+    #[test]
+    fn a_stopped_daemon_behind_ssh_is_not_mistaken_for_missing_access() {
+        for why in [
+            "failed to open the raw stream connection: dial unix /var/run/docker.sock: connect: connection refused",
+            "failed to open the raw stream connection: dial unix /run/docker.sock: connect: no such file or directory",
+            "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?",
+            "failed to connect to the docker API at unix:///var/run/docker.sock; check if the path is correct and if \
+             the daemon is running: dial unix /var/run/docker.sock: connect: no such file or directory",
+        ] {
+            let expected = "check that the Docker daemon is running on mgr-1: systemctl status docker";
+            assert_eq!(hint_over_ssh(why), expected, "{why}");
+        }
+    }
+
+    #[test]
+    fn a_failure_of_ssh_itself_is_not_blamed_on_docker() {
+        assert!(hint_over_ssh("deploy@mgr-1: Permission denied (publickey).").ends_with("ssh-add"));
+        let closed_port = hint_over_ssh("ssh: connect to host mgr-1 port 22: Connection refused");
+        assert!(closed_port.starts_with("test the SSH connection"), "{closed_port}");
     }
 }
