@@ -68,7 +68,7 @@ impl ChangeWatcher {
 
     /// Returns the results of a watch that could not begin.
     pub fn not_begun(change: &WatchedChange, fault: &DockerError) -> BTreeMap<String, ServiceEffect> {
-        let warning = format!("its log was not checked for errors: {}", fault.why());
+        let warning = format!("the logs were not checked for errors: {}", fault.why());
         let effect = ServiceEffect { warnings: vec![warning], ..ServiceEffect::default() };
         change.replaced().map(|name| (name.clone(), effect.clone())).collect()
     }

@@ -494,7 +494,7 @@ impl Cluster {
         // The engine goes on looking a name up whoever waits for it, so the resolver has to see the end: it asks the engine
         // about one such name at a time.
         let resolving = tokio::spawn(async move { cluster.resolve(&image).await });
-        let late = || LookupError::Unreachable(format!("it did not answer in full within {} s", patience.as_secs()));
+        let late = || LookupError::Unreachable(format!("no complete answer within {} s", patience.as_secs()));
         // No rollback waits for a credential helper.
         let answer = if is_by_digest {
             tokio::time::timeout(patience, resolving).await

@@ -34,7 +34,7 @@ pub fn private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     let link = fs::symlink_metadata(path)?;
     if link.is_symlink() && link.uid() != rustix::process::geteuid().as_raw() {
-        return Err(io::Error::other("it is a symbolic link of another user"));
+        return Err(io::Error::other("it is a symbolic link that belongs to another user"));
     }
     if fs::metadata(path)?.mode() & 0o077 != 0 {
         fs::set_permissions(path, fs::Permissions::from_mode(0o700))?;

@@ -22,10 +22,10 @@ impl Cluster {
         }
         for proposed in &mut proposal.services {
             let image = ImageRef::parse(proposed.after.image())
-                .map_err(|why| Problem::new(format!("its image names no registry: {why}"), ""))?;
+                .map_err(|why| Problem::new(format!("cannot determine the image's registry: {why}"), ""))?;
             let missing = || {
                 Problem::new(
-                    format!("you have no login for {}", image.host),
+                    format!("you have no registry credentials for {}", image.host),
                     "run " + Command::Login(image.host.clone()),
                 )
             };

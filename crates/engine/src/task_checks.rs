@@ -52,7 +52,7 @@ impl Cluster {
         let job =
             Job { name: format!("pinnace-{change}-probe"), change, image: Some(image.to_owned()), ..Job::default() };
         let answers =
-            self.probe(probe, (service, &tasks), job).await.map_err(|why| format!("it cannot be asked: {why}"))?;
+            self.probe(probe, (service, &tasks), job).await.map_err(|why| format!("the probe cannot run: {why}"))?;
         Ok(answers.into_iter().filter(|answer| !answer.passes()).min())
     }
 
@@ -105,7 +105,7 @@ impl Cluster {
         let addresses = addresses.ok_or("the service has no network, and its nodes cannot be reached from here")?;
         let takes_job =
             |container: &&&Container| nodes.iter().any(|node| node.id == container.node && node.takes_tasks());
-        let beside = containers.iter().find(takes_job).ok_or("no node of its tasks takes a job")?;
+        let beside = containers.iter().find(takes_job).ok_or("none of the service's nodes can run a helper service")?;
         let (port, image) = (probe.port.to_string(), job.image.clone().unwrap_or_default());
         let host = probe.host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
         let request = format!("{}{host}", probe.path.as_deref().unwrap_or("-"));
@@ -126,7 +126,7 @@ impl Cluster {
         };
         addresses.iter().map(answer).collect::<Option<_>>().ok_or_else(|| {
             let last = clean(output.lines().last().unwrap_or("no output"));
-            format!("its job does not run with `probe_image` {}: {last}", clean(&image))
+            format!("the helper service does not work with `probe_image` {}: {last}", clean(&image))
         })
     }
 

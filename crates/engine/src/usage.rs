@@ -68,8 +68,10 @@ impl Cluster {
                 .filter(|node| !report.nodes.contains_key(*node) && !report.failures.contains_key(*node))
                 .collect();
             if awaited.is_empty() || Instant::now() >= until {
-                let why =
-                    format!("no answer in {} s; it may be cut off, or still pull the image", ANSWER_TIMEOUT.as_secs());
+                let why = format!(
+                    "no answer in {} s; the node may be cut off, or still pulling the image",
+                    ANSWER_TIMEOUT.as_secs()
+                );
                 report.failures.extend(awaited.into_iter().map(|node| (node.clone(), why.clone())));
                 return Ok(report);
             }
@@ -101,7 +103,9 @@ impl Cluster {
                 Ok(Some((usage, containers))) => {
                     report.failures.remove(&node);
                     if containers.is_empty() {
-                        report.failures.insert(node.clone(), "its sampler sees no counters of containers".to_owned());
+                        report
+                            .failures
+                            .insert(node.clone(), "the sampler found no container statistics on the node".to_owned());
                     }
                     report.nodes.insert(node, usage);
                     report.tasks.extend(containers);
@@ -121,7 +125,7 @@ impl Cluster {
         };
         let lines = last_lines_within(&self.docker, id, PIECES, LONGEST_LINE)
             .await
-            .map_err(|_| "it does not answer".to_owned())?;
+            .map_err(|_| "the node does not answer".to_owned())?;
         let mut samples = lines.iter().rev().filter_map(|line| Sample::read(line.text.as_str()));
         Ok(samples.next().zip(samples.next()).map(|(newest, earlier)| newest.usage_since(&earlier)))
     }

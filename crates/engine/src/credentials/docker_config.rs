@@ -40,7 +40,7 @@ impl DockerCredentialConfig {
         }
         // What follows the first value is ignored, as in the Docker CLI.
         let value = Value::deserialize(&mut serde_json::Deserializer::from_slice(bytes));
-        let value = value.map_err(|error| format!("no JSON at line {}", error.line()))?;
+        let value = value.map_err(|error| format!("invalid JSON at line {}", error.line()))?;
         let member = |name: &str| value.get(name).filter(|member| !member.is_null());
         let map = |name: &str| match member(name) {
             Some(Value::Object(map)) => Ok(map.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
@@ -48,7 +48,7 @@ impl DockerCredentialConfig {
             None => Ok(BTreeMap::new()),
         };
         if !value.is_object() && !value.is_null() {
-            return Err("it is not an object".to_owned());
+            return Err("the top level is not a JSON object".to_owned());
         }
         let store = match member("credsStore") {
             Some(Value::String(store)) => store.clone(),

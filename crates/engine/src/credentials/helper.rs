@@ -52,13 +52,13 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
         let hint = "correct `credHelpers` or `credsStore` in Docker's `config.json`".to_owned();
         return Err(fail("not a valid helper name".to_owned(), hint));
     }
-    let unlock = || format!("unlock it in another terminal: `echo {key} | {name} get >/dev/null`");
+    let unlock = || format!("unlock the credential store in another terminal: `echo {key} | {name} get >/dev/null`");
     let process = start(&name, path).map_err(|error| {
         let hint = format!("install `{name}`, or remove it from Docker's `config.json`");
         fail(error.to_string(), hint)
     })?;
     let Ok(done) = tokio::time::timeout(LIMIT, talk(process, key)).await else {
-        let why = format!("no answer within {} s: it may wait for a passphrase", LIMIT.as_secs());
+        let why = format!("no answer within {} s; it may be waiting for a passphrase", LIMIT.as_secs());
         return Err(fail(why, unlock()));
     };
     let (status, output) = done.map_err(|error| fail(error.to_string(), unlock()))?;
@@ -70,7 +70,7 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
         return if short.starts_with(NOTHING) { Ok(None) } else { Err(fail(format!("{status}: {short}"), unlock())) };
     }
     let reply: HelperReply =
-        serde_json::from_slice(&output).map_err(|_| fail("its answer is not JSON".to_owned(), unlock()))?;
+        serde_json::from_slice(&output).map_err(|_| fail("the output is not JSON".to_owned(), unlock()))?;
     Ok(match (reply.username.as_str(), reply.secret) {
         (_, secret) if secret.is_empty() => None,
         ("<token>", secret) => Some(RegistryCredential::Identity(Redacted::new(secret))),

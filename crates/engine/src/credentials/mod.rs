@@ -131,7 +131,7 @@ impl CredentialStore {
     pub fn new(folder: Option<&Path>, variable: Option<&str>) -> Self {
         let parse = |text: &str| {
             let config = DockerCredentialConfig::parse(text.as_bytes());
-            config.map_err(|why| format!("DOCKER_AUTH_CONFIG is not Docker's configuration: {why}"))
+            config.map_err(|why| format!("DOCKER_AUTH_CONFIG is not a valid Docker configuration: {why}"))
         };
         let (file, variable) = (folder.map(|folder| folder.join("config.json")), variable.map(parse));
         Self(Arc::new(CredentialStoreInner { file, variable, ..CredentialStoreInner::default() }))
@@ -159,7 +159,7 @@ impl CredentialStore {
         }
         let read = |path: &PathBuf| match read_text(path, FileKind::Docker) {
             Ok(text) => DockerCredentialConfig::parse(text.as_bytes())
-                .map_err(|why| format!("{} is not Docker's configuration: {why}", path.display())),
+                .map_err(|why| format!("{} is not a valid Docker configuration: {why}", path.display())),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(DockerCredentialConfig::default()),
             Err(error) => Err(format!("{} cannot be read: {error}", path.display())),
         };
@@ -244,7 +244,7 @@ impl CredentialStore {
             Ok(None) => self.find_stored(host, path).await,
             // Docker goes on with its file.
             Err(cause) => {
-                let hint = "correct the variable, or unset it".to_owned();
+                let hint = "correct or unset DOCKER_AUTH_CONFIG".to_owned();
                 self.find_stored(host, path).await?.map(Some).ok_or(CredentialError { cause, hint })
             }
         }
@@ -440,7 +440,7 @@ mod tests {
     async fn a_file_that_is_none_is_named_and_a_missing_one_is_no_credentials() {
         let (home, credentials) = with_config(r#"{"auths": {"ghcr.io": {"auth": "c2VjcmV0"#);
         let said = credentials.get("ghcr.io").await.unwrap_err().to_string();
-        assert!(said.contains("config.json is not Docker's configuration: no JSON at line 1"), "{said}");
+        assert!(said.contains("config.json is not a valid Docker configuration: invalid JSON at line 1"), "{said}");
         assert_eq!(CredentialStore::read(&home.path().join("none")).get("ghcr.io").await, Ok(None));
         credentials.login("ghcr.io", basic("u", "p"));
         assert_eq!(credentials.get("ghcr.io").await, Ok(Some(basic("u", "p"))), "a log-in still serves");
@@ -501,8 +501,13 @@ mod tests {
         };
         let why = tokio::join!(credentials.get("slow.example"), skip_the_wait).0.unwrap_err();
         tokio::time::resume();
-        assert_eq!(why.to_string(), "docker-credential-slow: no answer within 30 s: it may wait for a passphrase");
-        assert!(why.hint.starts_with("unlock it in another terminal: `echo slow.example | docker-credential-slow get"));
+        assert_eq!(
+            why.to_string(),
+            "docker-credential-slow: no answer within 30 s; it may be waiting for a passphrase"
+        );
+        assert!(why.hint.starts_with(
+            "unlock the credential store in another terminal: `echo slow.example | docker-credential-slow get"
+        ));
         let pid = std::fs::read_to_string(home.path().join("pid")).unwrap();
         let process = PathBuf::from(format!("/proc/{}", pid.trim()));
         // Killed at once, reaped by the runtime a moment later.

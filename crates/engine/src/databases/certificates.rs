@@ -2,13 +2,13 @@
 
 /// What the TLS library says, and what that means here. The first that fits counts.
 const MISTAKES: [(&str, &str); 8] = [
-    ("CertificateRequired", "it demands a client certificate: set `cert` and `key`"),
+    ("CertificateRequired", "it requires a client certificate: set `cert` and `key`"),
     ("alert: CertificateExpired", "the client certificate has expired: renew `cert`"),
     ("received fatal alert", "it refuses the client certificate: check `cert` and `key`"),
     ("valid for name", "its certificate is for another name: use that name in `url`"),
     ("NotValidForName", "its certificate is for another name: use that name in `url`"),
     ("xpired", "its certificate has expired: renew it, or check the clock and `ca`"),
-    ("invalid peer certificate", "its certificate is from an authority that is not known here: set `ca` to that one"),
+    ("invalid peer certificate", "its certificate is signed by an unknown CA: set `ca` to that CA's certificate"),
     ("corrupt message", "it does not use TLS: write `http://` in `url`, and leave out `ca`"),
 ];
 

@@ -89,14 +89,12 @@ impl ControlPlane {
                 addresses(docker, &settings, std::slice::from_ref(service)).await?.into_iter().next()
             }
             (None, None) => {
-                return Err(
-                    "the control plane's address is not known here: set `url` in `[[control_plane]]`".to_owned()
-                );
+                return Err("the control plane's address is unknown: set `url` in `[[control_plane]]`".to_owned());
             }
         };
         let found = match &first {
             Some(url) => Self::connect(docker, &settings, url).await,
-            None => Err("no task of the control plane runs".to_owned()),
+            None => Err("the control plane has no running task".to_owned()),
         };
         if found.is_ok() || service.is_none() {
             return found;
@@ -121,7 +119,7 @@ impl ControlPlane {
         let tls = url.starts_with("https:").then_some(CertificatePaths { ca, cert, key, skip_verify: false });
         let client = docker.port_client(tls.as_ref());
         let client =
-            client.map_err(|fault| format!("a file of `[[control_plane]]` cannot be used: {}", fault.why()))?;
+            client.map_err(|fault| format!("a file set in `[[control_plane]]` cannot be used: {}", fault.why()))?;
         let mut api = Self { client, url: url.to_owned(), docker: docker.clone(), version: Value::Null };
         api.version = api.get("version").await?;
         Ok(api)
@@ -189,7 +187,7 @@ impl ControlPlane {
     /// Sends a request, built on the spec that was just read; returns the id of its task.
     pub(crate) async fn post(&self, request: &Delegation, spec: DatabaseSpec) -> Result<String, NotAccepted> {
         if self.docker.is_read_only() {
-            return Err(NotAccepted::Refused("this cluster is read-only here".to_owned()));
+            return Err(NotAccepted::Refused("pinnace is in read-only mode".to_owned()));
         }
         let url = format!("{}/v1/databases/{}", self.url, encoded(&request.database));
         let (url, body) = if let Some(image) = &request.upgrade {
@@ -243,7 +241,7 @@ impl ControlPlane {
             return Ok(!is_open(&status));
         }
         if self.docker.is_read_only() {
-            return Err("this cluster is read-only here".to_owned());
+            return Err("pinnace is in read-only mode".to_owned());
         }
         match self.get(&format!("databases/{}/tasks/{}/cancel", encoded(database), encoded(task))).await {
             Ok(_) => Ok(false),

@@ -174,7 +174,11 @@ impl<'a> Patroni<'a> {
             for (id, answer) in answer["replies"].as_object().into_iter().flatten() {
                 match Reply::deserialize(answer).ok().filter(|reply| reply.scope().is_some()) {
                     Some(reply) => drop(replies.insert(id.as_str().into(), reply)),
-                    None => why = Some(clean(answer["error"].as_str().unwrap_or("something else answers at its port"))),
+                    None => {
+                        why = Some(clean(
+                            answer["error"].as_str().unwrap_or("a program other than Patroni answers on the port"),
+                        ));
+                    }
                 }
             }
         }
@@ -213,7 +217,7 @@ impl<'a> Patroni<'a> {
             return Ok(None);
         }
         let host = containers().find(|container| live.nodes.get(&container.node).is_some_and(Node::takes_tasks));
-        let host = host.ok_or("no member runs on the connected engine, or on a node that takes a job")?;
+        let host = host.ok_or("no member runs on the current node, or on a node that can run a helper service")?;
         let job = Job {
             name: self.job.name.clone(),
             change: self.job.change.clone(),
@@ -243,8 +247,10 @@ impl<'a> Patroni<'a> {
             let order = json!({
                 "leader": named(leader), "candidate": named(candidate), "user": access.user, "failing": is_failing,
             });
-            let (answer, _) =
-                self.run(&live, &group, order, access.secret.as_ref(), Effort::Ask).await?.ok_or("no job may run")?;
+            let (answer, _) = self
+                .run(&live, &group, order, access.secret.as_ref(), Effort::Ask)
+                .await?
+                .ok_or("pinnace is not allowed to run a helper service")?;
             Switchover::deserialize(answer).map_err(|error| error.to_string())
         };
         let Switchover { status, text } = asked.await.unwrap_or_else(|text| Switchover { status: 0, text });

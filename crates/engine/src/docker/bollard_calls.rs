@@ -47,7 +47,7 @@ pub struct Distribution {
 
 impl Docker {
     pub async fn version(&self) -> Result<EngineVersion, DockerError> {
-        let what = "asking the engine for its version";
+        let what = "reading the Docker version";
         let told = self
             .at_own_api(|api| async move {
                 let client = self.bollard(what, &api, READ, None)?;
@@ -94,7 +94,7 @@ impl Docker {
             .filter(|platform| !platform.is_unknown())
             .collect();
         Ok(Distribution {
-            digest: digest.ok_or_else(|| DockerError::bad(what, "it has no digest"))?,
+            digest: digest.ok_or_else(|| DockerError::bad(what, "the digest is missing"))?,
             platforms: Some(platforms).filter(|platforms| !platforms.is_empty()),
         })
     }
@@ -164,7 +164,7 @@ impl Docker {
             .split_once('.')
             .and_then(|(major, minor)| Some((major.parse().ok()?, minor.parse().ok()?)))
             .map(|(major_version, minor_version)| ClientVersion { major_version, minor_version })
-            .ok_or_else(|| DockerError::bad(what, "its API version is not two numbers"))?;
+            .ok_or_else(|| DockerError::bad(what, "the API version is not of the form MAJOR.MINOR"))?;
         let http = self.http().clone();
         // The credentials are encoded already, for the writes that send them too.
         let auth = auth.and_then(|auth| HeaderValue::from_str(auth.reveal()).ok());
@@ -198,7 +198,7 @@ async fn limited<T>(
             Err(DockerError::http(what, status_code, message.as_bytes()))
         }
         Ok(Err(Error::IOError { err })) => Err(match err.downcast() {
-            Ok(of_transport) => failed(what, "the engine", &of_transport),
+            Ok(of_transport) => failed(what, "the Docker daemon", &of_transport),
             Err(other) => DockerError::bad(what, other),
         }),
         Ok(Err(error)) => Err(DockerError::bad(what, error)),

@@ -252,7 +252,7 @@ impl Docker {
 
     /// Pings a manager, and checks that it is one of the right swarm.
     async fn admit(&self, manager: &Manager) -> Result<Ping, DockerError> {
-        let what = "asking the engine for its version";
+        let what = "reading the Docker version";
         let request = build(what, Method::GET, &format!("{}/_ping", manager.base), Bytes::new(), &[])?;
         let answer = manager.http.call(what, request, READ).await?;
         let header = |name: &str| {
@@ -269,7 +269,7 @@ impl Docker {
             return Err(DockerError::TooOld { address: manager.address.clone(), api });
         }
         if self.inner.managers.need_check() {
-            let what = "reading the engine's info";
+            let what = "reading Docker's system information";
             let request = build(what, Method::GET, &format!("{}/v{api}/info", manager.base), Bytes::new(), &[])?;
             let body = self.good(what, manager.http.call(what, request, READ).await?)?;
             let info = serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))?;

@@ -29,13 +29,13 @@ impl ClientFile {
             Ok(text) => serde_json::from_str(&text).map_err(|error| {
                 DockerError::endpoint(
                     format!("{} is not JSON: {error}", path.display()),
-                    "fix it, or name the engine with --host",
+                    "fix the file, or choose a Docker daemon with --host",
                 )
             }),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Self::default()),
             Err(error) => Err(DockerError::endpoint(
                 format!("{} cannot be read: {error}", path.display()),
-                "make it readable, or name the engine with --host",
+                "make the file readable, or choose a Docker daemon with --host",
             )),
         }
     }
@@ -68,7 +68,7 @@ pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<H
             let why = clean(&format!("entry {} of {place} is not an HTTP header", at + 1));
             DockerError::endpoint(
                 why,
-                "give each a name and a value; in the variable as name=value, separated by commas",
+                "give each header a name and a value; in the environment variable, write name=value,name=value",
             )
         })?;
         value.set_sensitive(true);

@@ -134,7 +134,7 @@ impl Docker {
             if odd > 0 {
                 tracing::warn!(what, odd, "entries that cannot be read were left out");
             }
-            if splitter.is_complete() { Ok(found) } else { Err(DockerError::bad(what, "it ends early")) }
+            if splitter.is_complete() { Ok(found) } else { Err(DockerError::bad(what, "it is incomplete")) }
         };
         tokio::time::timeout(LIST, whole).await.unwrap_or_else(|_| Err(DockerError::timeout(what, LIST)))
     }

@@ -69,7 +69,7 @@ impl EndpointInputs {
     pub fn endpoint(&self) -> Result<Endpoint, DockerError> {
         match (&self.host_flag, &self.context_flag) {
             (Some(_), Some(_)) => {
-                Err(DockerError::endpoint("--host and --context exclude each other", "use one of them"))
+                Err(DockerError::endpoint("--host and --context cannot be used together", "use one of them"))
             }
             (Some(host), None) => by_address(host, self),
             (None, Some(context)) => by_context(context, self),
@@ -196,7 +196,7 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
     let missing = |why: String| {
         DockerError::endpoint(
             format!("context `{}`: {why}", clean(name)),
-            "run docker context ls to list the contexts, or name an address with --host",
+            "run `docker context ls` to list the contexts, or pass an address with --host",
         )
     };
     let dir = given.config_dir.as_ref().ok_or_else(|| missing("no configuration folder".to_owned()))?;
@@ -207,7 +207,7 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
         _ => missing(format!("{} cannot be read: {error}", meta.display())),
     })?;
     let (host, skip_verify) =
-        read_meta(&text).ok_or_else(|| missing(format!("{} names no Docker endpoint", meta.display())))?;
+        read_meta(&text).ok_or_else(|| missing(format!("{} contains no Docker endpoint", meta.display())))?;
     let certificates = CertificatePaths {
         skip_verify,
         ..CertificatePaths::in_folder(&dir.join("contexts/tls").join(folder).join("docker"))
@@ -239,7 +239,7 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
     let bare = Some(("tcp", address)).filter(|_| !address.is_empty() && !address.contains(['/', ' ']));
     let Some((scheme, rest)) = address.split_once("://").or(bare) else {
         return Err(DockerError::endpoint(
-            format!("`{shown}` is not the address of an engine"),
+            format!("`{shown}` is not the address of a Docker daemon"),
             "write unix:///path, tcp://host:2375 or ssh://user@host",
         ));
     };
@@ -253,7 +253,7 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
             let authority: http::uri::Authority =
                 rest.parse().ok().filter(|_| !rest.is_empty() && !rest.contains('@')).ok_or_else(|| {
                     DockerError::endpoint(
-                        format!("`{shown}` names no host and port"),
+                        format!("`{shown}` has no valid host and port"),
                         "write tcp://host:2375, or :2376 with TLS",
                     )
                 })?;
@@ -270,7 +270,7 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
         "ssh" => {
             let target = SshTarget::parse(rest).ok_or_else(|| {
                 DockerError::endpoint(
-                    format!("`{shown}` names no host for ssh"),
+                    format!("`{shown}` is not a valid SSH address"),
                     "write ssh://user@host, or ssh://user@host:2222",
                 )
             })?;
@@ -300,7 +300,7 @@ fn name_in(file: &Path) -> Result<Option<String>, String> {
         Err(error) => return Err(error.to_string()),
     };
     let meta: serde_json::Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    let name = meta.get("Name").and_then(serde_json::Value::as_str).ok_or("it has no name")?;
+    let name = meta.get("Name").and_then(serde_json::Value::as_str).ok_or("the context has no name")?;
     Ok(read_meta(&text).map(|_| name.to_owned()))
 }
 
@@ -337,7 +337,7 @@ mod tests {
         let flag = EndpointInputs { context_flag: Some("prod".into()), ..host };
         assert_eq!(shown(&flag), ok("prod", "tcp://10.0.0.1:2376"));
         let both = EndpointInputs { host_flag: Some("tcp://h".into()), ..flag };
-        assert_eq!(shown(&both), Err("--host and --context exclude each other".into()));
+        assert_eq!(shown(&both), Err("--host and --context cannot be used together".into()));
         let none = EndpointInputs { context_flag: Some("nope".into()), ..base };
         assert_eq!(shown(&none), Err("context `nope`: does not exist".into()));
     }
@@ -349,14 +349,14 @@ mod tests {
             ("unix:///run/d.sock", false, "unix:///run/d.sock"),
             ("tcp://h:1", false, "tcp://h:1"),
             ("tcp://[::1]", true, "tcp://[::1]:2376"),
-            ("tcp://", false, "`tcp://` names no host and port"),
+            ("tcp://", false, "`tcp://` has no valid host and port"),
             ("tcp://:1", false, "tcp://localhost:1"),
             ("ssh://jo@corp.example@h", false, "ssh://jo@corp.example@h"),
             ("ssh://op@h:22/", false, "ssh://op@h:22"),
-            ("ssh://", false, "`ssh://` names no host for ssh"),
+            ("ssh://", false, "`ssh://` is not a valid SSH address"),
             ("npipe:////./pipe/x", false, "pinnace does not support npipe:// endpoints"),
             ("h:2375", false, "tcp://h:2375"),
-            ("/run/d.sock", false, "`/run/d.sock` is not the address of an engine"),
+            ("/run/d.sock", false, "`/run/d.sock` is not the address of a Docker daemon"),
         ] {
             let got = parse(address, tls(tls_on));
             assert_eq!(got.map_or_else(|fault| fault.to_string(), |host| host.address()), read);

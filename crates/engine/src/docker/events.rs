@@ -92,7 +92,7 @@ impl EventStream {
                 }
             }
             if self.left.len() > MOST {
-                return Some(Err(self.broke("an event without an end")));
+                return Some(Err(self.broke("an event exceeds the size limit")));
             }
             match self.body.frame().await? {
                 Ok(frame) => {

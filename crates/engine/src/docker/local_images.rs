@@ -33,7 +33,7 @@ impl Docker {
         let id = image["Id"]
             .as_str()
             .and_then(Digest::parse)
-            .ok_or_else(|| DockerError::bad("reading an image", "it has no id"))?;
+            .ok_or_else(|| DockerError::bad("reading an image", "the image id is missing"))?;
         let created = image["Created"].as_str().and_then(Time::parse);
         let build = Build::new(id, created, |key| image["Config"]["Labels"][key].as_str());
         let config = image.get("Config").map(|config| Box::new(run_settings(config)));

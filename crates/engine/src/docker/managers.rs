@@ -127,7 +127,7 @@ impl Managers {
                 DockerError::Unreachable { what, address, kind, why: format!("{why}; {other}") }
             }
             (Some(fault), _) | (None, Some(fault)) => fault,
-            (None, None) => DockerError::bad("connecting", "no manager was named"),
+            (None, None) => DockerError::bad("connecting", "no manager is configured"),
         })
     }
 
@@ -151,7 +151,7 @@ impl Managers {
         lock(&self.refused_swarms).insert(swarm.clone());
         Err(DockerError::Endpoint {
             why: format!("{} belongs to a different swarm: {swarm}, not {expected}", manager.address),
-            hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"
+            hint: "check `host` and `swarm` in the configuration; if the swarm was recreated, restart pinnace"
                 .to_owned(),
         })
     }

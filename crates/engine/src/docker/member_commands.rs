@@ -90,7 +90,7 @@ impl Docker {
                     let job = Job { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
                     self.job_to_end(job_beside(container, host, &job, &variable), job, COMMAND_TIMEOUT).await
                 }
-                None => Ok(CommandAnswer::NotAsked("no node of a member takes a job".to_owned())),
+                None => Ok(CommandAnswer::NotAsked("none of the members' nodes can run a helper service".to_owned())),
             };
             answer.unwrap_or_else(|fault| CommandAnswer::NotAsked(fault.why()))
         };
@@ -116,7 +116,7 @@ impl Docker {
     ) -> Result<CommandAnswer, DockerError> {
         let (id, _) = self.exec_with(container, command, &[variable]).await?;
         let ended = self.end_of_exec(&id).await?;
-        Ok(ended.unwrap_or_else(|| CommandAnswer::NotAsked("the engine gives no exit code".to_owned())))
+        Ok(ended.unwrap_or_else(|| CommandAnswer::NotAsked("Docker reported no exit code".to_owned())))
     }
 
     async fn end_of_exec(&self, id: &str) -> Result<Option<CommandAnswer>, DockerError> {
@@ -138,7 +138,7 @@ impl Docker {
             self.containers(std::slice::from_ref(service)),
             self.info()
         )?;
-        let Some(command) = command else { return Ok(CommandAnswer::NotAsked("the label is gone".to_owned())) };
+        let Some(command) = command else { return Ok(CommandAnswer::NotAsked("the label was removed".to_owned())) };
         let is_here = |container: &Container| container.node == info.engine.node;
         let Some(container) = containers.iter().max_by_key(|container| is_here(container)) else {
             return Ok(CommandAnswer::NoTask);
@@ -159,7 +159,7 @@ impl Docker {
         if let Some(mounts) = container.template["ContainerSpec"].get("Mounts") {
             // Docker would fill the template in with the helper's own name, and mount a new, empty volume.
             if mounts.to_string().contains("{{") {
-                let why = "its mounts use a template, so the command has to run in the task itself; set `node_host`";
+                let why = "the service's mounts use a template, so the command must run in the task; set `node_host`";
                 return Ok(CommandAnswer::NotAsked(why.to_owned()));
             }
             template["ContainerSpec"]["Mounts"] = mounts.clone();
@@ -198,8 +198,10 @@ impl Docker {
             _ if status["State"] == "shutdown" => CommandAnswer::NotAsked(EVICTED.to_owned()),
             Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
             // The engine's words about a container that did not start quote the command.
-            _ if status["State"] == "failed" => CommandAnswer::NotAsked("its program cannot be started".to_owned()),
-            _ => CommandAnswer::NotAsked(format!("its job did not start: {}", clean(error))),
+            _ if status["State"] == "failed" => {
+                CommandAnswer::NotAsked("the command's program cannot be started".to_owned())
+            }
+            _ => CommandAnswer::NotAsked(format!("the helper service did not start: {}", clean(error))),
         })
     }
 }

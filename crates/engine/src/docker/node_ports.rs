@@ -58,7 +58,7 @@ impl PortClient {
     /// Why there is no answer.
     pub(crate) async fn call(&self, url: &str, body: Option<&Value>, time: Duration) -> Result<(u16, Value), String> {
         let (method, body) = body.map_or((Method::GET, Bytes::new()), |body| (Method::POST, body.to_string().into()));
-        let request = build("asking", method, url, body, &[]).map_err(|_| "that is no address".to_owned())?;
+        let request = build("asking", method, url, body, &[]).map_err(|_| "the address is not valid".to_owned())?;
         match self.0.call("asking", request, EngineCallLimits { time, bytes: LONGEST }).await {
             Ok(answer) => Ok((answer.status.as_u16(), serde_json::from_slice(&answer.body).unwrap_or_default())),
             Err(DockerError::Unreachable { why, .. } | DockerError::Broken { why, .. }) => Err(why),

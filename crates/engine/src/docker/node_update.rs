@@ -107,7 +107,12 @@ impl Docker {
 
     /// Posts the unchanged spec at the version that was read: a fencing write, which only moves the version.
     pub(crate) async fn post_node_as_read(&self, revision: &NodeRevision) -> Result<(), DockerError> {
-        self.post_node_spec(&format!("fencing node {}", revision.node.hostname), revision, revision.raw.clone()).await
+        self.post_node_spec(
+            &format!("blocking a pending update of node {}", revision.node.hostname),
+            revision,
+            revision.raw.clone(),
+        )
+        .await
     }
 
     async fn post_node_spec(&self, what: &str, revision: &NodeRevision, body: String) -> Result<(), DockerError> {

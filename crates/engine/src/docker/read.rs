@@ -163,7 +163,7 @@ impl Docker {
     }
 
     pub async fn info(&self) -> Result<SystemInfo, DockerError> {
-        let value: Value = self.get("reading the engine's info", "/info").await?;
+        let value: Value = self.get("reading Docker's system information", "/info").await?;
         let info = read_info(&value, self.api().await?);
         self.update_node_clocks(|clocks| clocks.note_connected_node(&info.engine.node));
         Ok(info)

@@ -107,7 +107,7 @@ impl ServiceRevision {
         let spliced = |raw: &str, edits: &[SpecEdit], direction| {
             splice::splice(raw, edits, direction).map_err(|why| why.to_string())
         };
-        let source = || source.map(|SourceSpec(spec)| spec).ok_or("the values of the step were not read");
+        let source = || source.map(|SourceSpec(spec)| spec).ok_or("the spec values for this step were not loaded");
         let result = match (&step.rewrite, step.parts.as_ref().zip(step.restore())) {
             (Some(rewrite), _) => self.rewritten(rewrite, direction, source()?),
             (None, Some((parts, restore))) => {
@@ -136,7 +136,7 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
     }
     let mixed = content(&result);
     if !has_parts(&mixed, &end.copy) {
-        return Err("its parts do not give the revision that the plan showed".to_owned());
+        return Err("the restored spec would differ from the revision that the plan showed".to_owned());
     }
     if mixed.template.parts == content(source).template.parts {
         // The engine keeps only the tasks whose template has the very same text.

@@ -160,7 +160,7 @@ impl Docker {
     /// It restarts nothing but moves the version, so no other post at that version can succeed any more. Do not use
     /// it for jobs, which may run again, or during a paused rollout, which any edit continues, unless that is the aim.
     pub async fn post_as_read(&self, revision: &ServiceRevision) -> Result<UpdateReply, DockerError> {
-        let what = format!("fencing service {}", revision.service.name);
+        let what = format!("blocking a pending update of service {}", revision.service.name);
         let body = revision.paced.as_ref().unwrap_or(&revision.raw).clone();
         self.post_body(&what, revision, body, &UpdateCredentials::Stored, "").await
     }
@@ -207,7 +207,7 @@ impl Docker {
             // object must be read from it first.
             Err(fault) if fault.is_unsupported_api() => {
                 self.ping().await?;
-                Err(DockerError::bad(what, "another engine answers at this address now"))
+                Err(DockerError::bad(what, "a different Docker daemon now answers at this address"))
             }
             answer => answer,
         }

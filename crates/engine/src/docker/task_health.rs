@@ -28,13 +28,13 @@ impl Docker {
         let spec = &task["Spec"]["ContainerSpec"];
         let container = match task["Status"]["ContainerStatus"]["ContainerID"].as_str() {
             Some(id) => self.container_of(&task, id).await,
-            None => Err(fault.unwrap_or_else(|| "it has no container".to_owned())),
+            None => Err(fault.unwrap_or_else(|| "the task has no container".to_owned())),
         };
         let test = container.as_ref().map_or(spec, |container| &container["Config"]);
         let test = words(&test["Healthcheck"]["Test"]);
         let last = container.and_then(|container| {
             let run = container["State"]["Health"]["Log"].as_array().and_then(|runs| runs.last());
-            let run = run.ok_or_else(|| "it has not run yet".to_owned())?;
+            let run = run.ok_or_else(|| "the health check has not run yet".to_owned())?;
             Ok((run["ExitCode"].as_i64().unwrap_or(-1), run["Output"].as_str().unwrap_or_default().to_owned()))
         });
         let image = spec["Image"].as_str().unwrap_or_default().to_owned();
@@ -59,7 +59,7 @@ impl Docker {
 
     pub(super) async fn container(&self, id: &str) -> Result<Value, String> {
         self.get("reading a container", &format!("/containers/{}/json", encoded(id))).await.map_err(|fault| {
-            if fault.is_not_found() { "the engine does not have its container".to_owned() } else { fault.to_string() }
+            if fault.is_not_found() { "Docker cannot find the task's container".to_owned() } else { fault.to_string() }
         })
     }
 }

@@ -158,6 +158,6 @@ mod tests {
         assert!(answered.is_ok(), "{answered:?}");
         let broken = folder(&[("ca.pem", b"nothing")]);
         let why = CertificatePaths::in_folder(broken.path()).load().unwrap_err().to_string();
-        assert!(why.contains("holds no certificate"), "{why}");
+        assert!(why.contains("contains no certificate"), "{why}");
     }
 }

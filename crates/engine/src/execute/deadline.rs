@@ -42,7 +42,7 @@ impl ChangeRun {
             }
             Some(wait) => Problem::new(format!("timed out: {wait}"), wait.hint(&turn.step.name)),
             None if turn.step.rolls_out() => {
-                Problem::new("timed out before it began", "deploy with a longer `--timeout`")
+                Problem::new("timed out before the rollout began", "deploy with a longer `--timeout`")
             }
             None => return None,
         };

@@ -83,7 +83,7 @@ pub(crate) trait Revision: Sized + Send + Sync {
 impl Revision for ServiceRevision {
     type Id = ServiceId;
     const NOUN: &str = "service";
-    const OVERTAKEN_HINT: &str = "find out who deployed it, then plan again";
+    const OVERTAKEN_HINT: &str = "find out who changed the service, then plan again";
 
     async fn read(docker: &Docker, id: &ServiceId) -> Result<Self, DockerError> {
         docker.get_for_update(id).await

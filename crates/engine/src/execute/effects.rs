@@ -144,9 +144,9 @@ impl ChangeRun {
                 let why = match harm {
                     Harm::Crashes(_) if step.name != service => format!("{service} began to crash after this update"),
                     _ if step.name != service => format!("{service} began to fail after this update"),
-                    Harm::Crashes(_) => "its tasks began to crash after they had settled".to_owned(),
-                    Harm::Errors => "its new tasks keep logging an error that the old ones did not".to_owned(),
-                    Harm::Refusals { .. } => "its new tasks refuse requests that the old ones served".to_owned(),
+                    Harm::Crashes(_) => "the new tasks ran at first, then began to crash".to_owned(),
+                    Harm::Errors => "the new tasks keep logging an error that the old ones did not".to_owned(),
+                    Harm::Refusals { .. } => "the new tasks refuse requests that the old ones served".to_owned(),
                 };
                 self.fail(at, Problem::new(why, ""));
                 self.add_mark(at, StepMark::Culprit);

@@ -30,7 +30,11 @@ impl ChangeRun {
             Ok::<(), DockerError>(())
         };
         if let Err(fault) = removed.await {
-            self.trouble(&format!("a job may be left ({}): {} removes it", fault.why(), Command::RepairJournal));
+            self.trouble(&format!(
+                "a helper service may be left behind ({}): remove it with {}",
+                fault.why(),
+                Command::RepairJournal
+            ));
         }
     }
 }

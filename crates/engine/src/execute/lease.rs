@@ -79,7 +79,7 @@ impl TicketWriter {
     pub async fn write(&self, edit: impl FnOnce(&mut TicketContent) + Send + 'static) -> Result<(), LeaseLost> {
         let (done, reply) = oneshot::channel();
         let closed =
-            || self.lost().unwrap_or_else(|| LeaseLost::TakenOver("this process no longer holds the lease".into()));
+            || self.lost().unwrap_or_else(|| LeaseLost::TakenOver("this process no longer controls the change".into()));
         self.jobs.send(TicketWrite { edit: Box::new(edit), done }).await.map_err(|_| closed())?;
         reply.await.map_err(|_| closed())?
     }
@@ -177,7 +177,7 @@ impl TicketWriterTask {
                         return Ok(());
                     }
                     Ok(Some(now)) => return Err(LeaseLost::TakenOver(self.rival(&now))),
-                    Ok(None) => return Err(LeaseLost::TakenOver("the change's ticket was removed".into())),
+                    Ok(None) => return Err(LeaseLost::TakenOver("the change was removed from the journal".into())),
                     Err(fault) => why = fault.to_string(),
                 }
                 self.wait(began, &why).await?;
@@ -198,11 +198,11 @@ impl TicketWriterTask {
     fn rival(&self, now: &ChangeTicket) -> String {
         let by = &now.labels.by;
         if now.labels.state.is_terminal() {
-            format!("{by} ended it: {}", now.labels.state.label())
+            format!("{by} ended the change: {}", now.labels.state.label())
         } else if now.labels.owner == self.ticket.labels.owner {
-            format!("{by} is running it")
+            format!("{by} is running the change")
         } else {
-            format!("{by} took the change over")
+            format!("{by} took over the change")
         }
     }
 }

@@ -75,7 +75,10 @@ impl ChangeRun {
     }
 
     async fn return_to_new_version(&mut self, at: usize) -> Result<(), LeaseLost> {
-        self.note(at, "the old version no longer works, so it returns to the new one, which had stayed up");
+        self.note(
+            at,
+            "the old version no longer works, so the service returns to the new version, which had stayed up",
+        );
         self.add_mark(at, StepMark::Returned);
         self.take_step(at, Direction::Forward).await
     }
@@ -87,9 +90,7 @@ impl ChangeRun {
                 RunOutcome::Lost(why)
             }
             LeaseLost::Stuck(why) => {
-                self.emit(ChangeEventKind::Trouble {
-                    text: format!("no write was answered ({why}); the change stays unfinished"),
-                });
+                self.emit(ChangeEventKind::Trouble { text: format!("the change stays unfinished: {why}") });
                 RunOutcome::Unfinished(why)
             }
         }

@@ -130,25 +130,25 @@ pub enum StartRefusal {
     /// The group has an unfinished change.
     #[error("change {change} by {by} is not finished")]
     GroupBusy { change: String, by: String },
-    #[error("not started, because it could not be journaled: {why}")]
+    #[error("not started, because the change could not be recorded in the journal: {why}")]
     NotJournaled { why: String },
     /// The swarm refused the record, which is written first.
-    #[error("not started, because no write was answered: {}", .0.why())]
+    #[error("not started, because the journal cannot be written: {}", .0.why())]
     JournalRefused(DockerError),
     /// The change was claimed, but another operator took it over before its first step.
-    #[error("{by} took the change over before its first step")]
+    #[error("{by} took over the change before its first step")]
     Lost { by: String },
     /// The group's newest change was made by a newer version of pinnace.
-    #[error("a newer pinnace made change {change}")]
+    #[error("change {change} was made by a newer version of pinnace")]
     Newer { change: String },
     /// An entry of the journal that is no change has the number that the change needs.
-    #[error("not started: config {config} has the next number of the group, and is not a readable change")]
+    #[error("not started: config {config} occupies the next change number, but is not a readable change")]
     NumberBlocked { config: String },
     /// The record of an unfinished change is that of another change.
-    #[error("change {change} cannot be resumed: its record is that of another change")]
+    #[error("change {change} cannot be resumed: its journal record belongs to another change")]
     Misplaced { change: String },
     /// The claim may or may not have succeeded.
-    #[error("not started: {why}; the claim may still appear in the history; no service was changed")]
+    #[error("not started: {why}; no service was changed, but this attempt may appear in the history")]
     Unknown { why: String },
     /// The leader does not reach a majority of the managers.
     #[error("not started: {}", .0.describe())]
@@ -163,21 +163,24 @@ impl StartRefusal {
         match self {
             Self::Stale { .. } => "plan again, and look at what changed".into(),
             Self::GroupBusy { change, .. } => {
-                format!("watch it, or finish it first: {}", Command::Resume(change.clone(), Vec::new()))
+                format!("wait for that change, or finish it first: {}", Command::Resume(change.clone(), Vec::new()))
             }
             Self::NotJournaled { .. } => {
-                "free space, or fix the state folder: a change is journaled before it starts".into()
+                "free some disk space, or fix the state folder: pinnace records a change before starting it".into()
             }
-            Self::Lost { .. } => "watch it: the other operator has it now".into(),
-            Self::Newer { .. } => "update this pinnace: it does not touch the changes of a newer one".into(),
+            Self::Lost { .. } => "watch the change: the other operator controls it now".into(),
+            Self::Newer { .. } => "update pinnace: it does not modify changes made by a newer version".into(),
             Self::NumberBlocked { .. } | Self::Misplaced { .. } => {
-                format!("{} shows what it would remove", Command::ShowJournalRepair)
+                format!("{} shows what a repair would remove", Command::ShowJournalRepair)
             }
             Self::Unknown { .. } => {
-                format!("look at {}; the next plan of the group closes it as abandoned", Command::History(None))
+                format!(
+                    "check {}; the next change to this stack or service marks the attempt as abandoned",
+                    Command::History(None)
+                )
             }
             Self::JournalRefused(fault) if matches!(fault.status(), Some(401 | 403 | 405 | 501)) => {
-                "if you may not create configs, use `--journal disk`: only this machine then has the journal".into()
+                "if you may not create configs, use `--journal disk` to keep the journal on this machine only".into()
             }
             Self::CutOff(cut_off) => cut_off.hint(),
             Self::JournalRefused(fault) | Self::Fault(fault) => fault.hint(),

@@ -47,7 +47,7 @@ impl ChangeRun {
             relapses.extend(Timeline::new(&found.service, &tasks, setting).has_failed_since(ended).then_some(at));
         }
         for at in &relapses {
-            self.note(*at, "a task has failed since it was done, so it is watched again");
+            self.note(*at, "a task failed after this step had finished; watching the service again");
         }
         if !relapses.is_empty() {
             self.mark_all(&relapses, StepState::Updating).await?;

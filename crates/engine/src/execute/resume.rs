@@ -66,12 +66,12 @@ impl TakeoverRefusal {
             Self::Fault(fault) => return Problem::new(fault.to_string(), fault.hint()),
             Self::Gone => ("is no longer in the journal".to_owned(), Hint::changes()),
             Self::NoRecord => (
-                "has no record: its plan is not known".to_owned(),
-                Command::CheckJournal + " says how to get the record back, or how to end the change",
+                "has no record in the journal, so its plan is unknown".to_owned(),
+                Command::CheckJournal + " shows how to restore the record or end the change",
             ),
             Self::OwnerAlive(by) => (
                 format!("is still running: {by} is applying it"),
-                "watch it in the console, or stop it where it runs".into(),
+                "watch the change in the console, or stop it in the terminal where it runs".into(),
             ),
         };
         Problem::new(format!("change {change} {why}"), hint)
@@ -204,7 +204,7 @@ pub(super) async fn make_way(
         let (at, kind) = (cluster.docker.clock().now(), ChangeEventKind::Trouble { text });
         drop(control.events.send(pinnace_core::change::ChangeEvent { index: 0, at, kind }));
     };
-    tell(format!("it has to {} first", hold.describe()));
+    tell(format!("pinnace must first {}", hold.describe()));
     Box::pin(end_hold(cluster, hold, options)).await?;
     tell(String::new());
     Ok(())
@@ -220,7 +220,7 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     };
     let name = ticket.name();
     let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {name} {what}") };
-    let unit = ticket.held_unit().ok_or_else(|| stale("goes on"))?;
+    let unit = ticket.held_unit().ok_or_else(|| stale("has been continued"))?;
     let record = cluster
         .journal
         .record(&ticket.change)
@@ -250,9 +250,10 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     run.obey(OperatorCommand::KeepAsIs.into());
     match Box::pin(run.carry_on()).await {
         Ok(RunOutcome::Ended(_)) => Ok(()),
-        _ => {
-            Err(stale(&format!("did not end: {} says why", Command::Resume(run.record.plan.change_name(), Vec::new()))))
-        }
+        _ => Err(stale(&format!(
+            "did not end: {} shows why",
+            Command::Resume(run.record.plan.change_name(), Vec::new())
+        ))),
     }
 }
 
@@ -306,6 +307,6 @@ impl ChangeRun {
     /// The ticket has no words for a failure.
     fn recall_failure(&mut self, at: usize) {
         let hint = Command::Logs(self.name_of(at)) + " shows their output";
-        self.fail(at, Problem::new("its new tasks failed before the interruption", hint));
+        self.fail(at, Problem::new("the new tasks failed before the interruption", hint));
     }
 }

@@ -220,8 +220,8 @@ impl ChangeRun {
     /// Finds out whether a manager that has not answered a write still answers reads, and describes that.
     pub(super) async fn why_writes_hang(&self) -> String {
         match self.keeper.reads().await {
-            Ok(()) => "the manager answers reads but no writes; waiting for it".to_owned(),
-            Err(fault) => format!("the manager does not answer; waiting for it: {}", fault.why()),
+            Ok(()) => "the manager answers reads but not writes; still waiting".to_owned(),
+            Err(fault) => format!("waiting for the manager, which does not answer: {}", fault.why()),
         }
     }
 

@@ -50,7 +50,7 @@ pub(super) async fn begin(
     let size = record.size();
     if size > RECORD_LIMIT {
         return Err(StartRefusal::NotJournaled {
-            why: format!("its record would be {size} bytes, and the swarm's limit is {RECORD_LIMIT}"),
+            why: format!("the record would be {size} bytes, but the swarm's limit is {RECORD_LIMIT}"),
         });
     }
     note(&cluster, &record, LoggedEventKind::Prepare { record: Box::new(record.clone()) }).await?;
@@ -173,7 +173,7 @@ fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
     if ticket.change == *change {
         StartRefusal::Lost { by }
     } else if ticket.labels.state.is_terminal() {
-        StartRefusal::Stale { moved: format!("{by} changed the group meanwhile") }
+        StartRefusal::Stale { moved: format!("{by} made another change in the meantime") }
     } else {
         StartRefusal::GroupBusy { change: name, by }
     }
@@ -187,12 +187,12 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
         return if plan.parent == 0 {
             Ok(())
         } else {
-            Err(StartRefusal::Stale { moved: "the group's history no longer exists".into() })
+            Err(StartRefusal::Stale { moved: "the history that the plan is based on no longer exists".into() })
         };
     };
     if newest.seq != plan.parent {
         return Err(StartRefusal::Stale {
-            moved: format!("{} changed the group meanwhile ({})", newest.labels.by, newest.change),
+            moved: format!("{} made another change in the meantime ({})", newest.labels.by, newest.change),
         });
     }
     if newest.labels.state.is_terminal() {
@@ -232,7 +232,7 @@ async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -
         return Ok(());
     }
     let by = world.history(&plan.group).newest().map(|newest| newest.ticket.labels.by.clone()).unwrap_or_default();
-    Err(StartRefusal::Stale { moved: format!("{by} changed the group's pins meanwhile") })
+    Err(StartRefusal::Stale { moved: format!("{by} changed the pins in the meantime") })
 }
 
 /// Closes a change without a live owner that has posted nothing. If its owner is alive after all, its next ticket

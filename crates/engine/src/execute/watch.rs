@@ -159,7 +159,7 @@ async fn record(
         WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
         // The old spec is back, and no better than it was.
         WatchEnd::Failed(problem) if !is_forward && run.record.plan.was_failing(turn.step) => {
-            run.note(turn.at, format!("it fails as it did before the change: {}", problem.why));
+            run.note(turn.at, format!("still failing, as before the change: {}", problem.why));
             (StepState::RolledBack, None)
         }
         WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),

@@ -94,7 +94,7 @@ impl Proxy {
         // The proxy has to look the name up and to connect.
         let tunnel = within(Some(Instant::now() + 2 * limit), self.tunnel(stream, &place)).await;
         let tunnel = tunnel.unwrap_or_else(|| Err("no answer".into()));
-        let tunnel = tunnel.map_err(|why| failed(format!("makes no connection to {place}: {why}")))?;
+        let tunnel = tunnel.map_err(|why| failed(format!("cannot connect to {place}: {why}")))?;
         target.handshake(tls, TokioIo::new(tunnel), Some(limit)).await
     }
 

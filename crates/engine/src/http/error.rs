@@ -20,13 +20,13 @@ pub(crate) enum ConnectError {
     #[error("cannot connect to {address}")]
     Refused { address: String, source: io::Error },
     /// A failed TLS handshake.
-    #[error("no TLS with {address}")]
+    #[error("cannot set up TLS with {address}")]
     Handshake { address: String, source: io::Error },
     /// A proxy that makes no connection; `proxy` says where it is named.
     #[error("the proxy {proxy} {why}")]
     Proxy { proxy: String, why: String },
     /// TLS settings that cannot be used.
-    #[error("no TLS with {address}: {why}")]
+    #[error("cannot set up TLS with {address}: {why}")]
     Settings { address: String, why: String },
 }
 

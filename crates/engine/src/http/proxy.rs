@@ -71,9 +71,10 @@ impl Proxies {
         if through("http://proxy").is_none() {
             return Ok(None);
         }
-        let origin = if self.of_engine { "of the engine".to_owned() } else { format!("in {variable}") };
+        let origin =
+            if self.of_engine { "in the Docker daemon's settings".to_owned() } else { format!("in {variable}") };
         let Some(found) = through(address).filter(|found| found.uri().scheme_str() == Some("http")) else {
-            let why = "is not http://HOST:PORT, and pinnace supports no other".to_owned();
+            let why = "is not of the form http://HOST:PORT, the only form that pinnace supports".to_owned();
             return Err(ConnectError::Proxy { proxy: origin, why });
         };
         let name = format!("{} {origin}", found.uri().authority().map_or("", |it| it.as_str()));
@@ -115,6 +116,9 @@ mod tests {
             ("p:3128 in HTTPS_PROXY", &b"Basic am86c0BjcmV0"[..])
         );
         let refused = to("socks5://jo:secret@p").err().unwrap().to_string();
-        assert_eq!(refused, "the proxy in HTTPS_PROXY is not http://HOST:PORT, and pinnace supports no other");
+        assert_eq!(
+            refused,
+            "the proxy in HTTPS_PROXY is not of the form http://HOST:PORT, the only form that pinnace supports"
+        );
     }
 }

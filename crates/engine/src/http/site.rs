@@ -41,7 +41,9 @@ impl Site {
             && port.is_some()
             && target.replace("/@", "").split('=').next().is_some_and(|rest| rest.contains('@'));
         if is_cut || port.is_some_and(|port| port.parse::<u16>().is_err()) {
-            return Err("its port is no number, or its password has signs that need percent-encoding".to_owned());
+            return Err(
+                "its port is not a number, or its password has characters that need percent-encoding".to_owned()
+            );
         }
         let target = utf8_percent_encode(target.split('#').next().unwrap_or_default(), ENCODED).to_string();
         let target = format!("/{}", target.strip_prefix('/').unwrap_or(&target));

@@ -159,7 +159,7 @@ impl SshHost {
         let mut command = self.master("BatchMode=no")?;
         let status = command.status().map_err(|error| missing_program(&error))?;
         // The terminal shows what `ssh` said.
-        if status.success() { Ok(()) } else { Err(io::Error::other("the login failed")) }
+        if status.success() { Ok(()) } else { Err(io::Error::other("the SSH login failed")) }
     }
 
     /// Logs in, if that is not done, without a question to anybody.
@@ -184,7 +184,7 @@ impl SshHost {
         // A control master says nothing of what its jump host said.
         let why = said(&text).filter(|why| !why.contains(CLOSED));
         let why = if why.is_none() { self.refusal().await.or(said(&text)) } else { why };
-        Err(io::Error::other(why.unwrap_or_else(|| format!("ssh ended with {status}"))))
+        Err(io::Error::other(why.unwrap_or_else(|| format!("ssh failed with {status}"))))
     }
 
     /// Logs in once more, without a control master, to learn why that fails; `None` if it does not say, or works now.
@@ -246,7 +246,7 @@ fn control_folder() -> PathBuf {
 }
 
 fn missing_program(error: &io::Error) -> io::Error {
-    io::Error::other(format!("the program ssh cannot be started: {error}"))
+    io::Error::other(format!("`ssh` cannot be started: {error}"))
 }
 
 /// Returns the line of an error output that names the cause: the last one. Before it are the host's banners, and after it,
@@ -323,7 +323,9 @@ impl AsyncRead for SshChannel {
             if let Some(errors) = errors {
                 let _ = timeout(LAST_WORDS, errors.take(LONGEST).read_to_end(&mut text)).await;
             }
-            io::Error::other(said(&text).unwrap_or_else(|| "ssh ended without an answer from the engine".to_owned()))
+            io::Error::other(
+                said(&text).unwrap_or_else(|| "ssh exited without an answer from the Docker daemon".to_owned()),
+            )
         };
         self.cause.insert(cause.boxed()).poll_unpin(cx).map(Err)
     }

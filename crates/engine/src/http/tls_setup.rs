@@ -78,7 +78,7 @@ pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'stati
     let text = read_text(path, FileKind::Certificates).map_err(|error| unread(&error))?;
     let all: Vec<_> =
         CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(|error| unread(&error))?;
-    if all.is_empty() { Err(format!("{} holds no certificate: no PEM block in it", path.display())) } else { Ok(all) }
+    if all.is_empty() { Err(format!("{} contains no certificate in PEM format", path.display())) } else { Ok(all) }
 }
 
 /// Reads a client's certificate and its key; the error is a sentence that names the file.

@@ -138,7 +138,7 @@ impl FileStore {
                 if lock(&file, false)? {
                     return Ok(file);
                 }
-                Err(io::Error::other(format!("another process has held its lock for {} s", LOCK.as_secs())))
+                Err(io::Error::other(format!("another process has held the journal's lock for {} s", LOCK.as_secs())))
             };
             let _held = held().map_err(|error| fault(WRITING, &folder, &error))?;
             work(&folder)

@@ -127,7 +127,7 @@ impl LocalLog {
             return Err(LocalLogError::ReadOnly(self.path.clone()));
         }
         let folder = self.path.parent().unwrap_or(Path::new("."));
-        private_folder(folder).map_err(|cause| self.io("make the folder of", cause))?;
+        private_folder(folder).map_err(|cause| self.io("create the folder of", cause))?;
         let new = !self.path.exists();
         let mut file = private_file(&self.path).map_err(|cause| self.io("open", cause))?;
         self.lock(&file, false)?;
@@ -199,13 +199,14 @@ impl LocalLog {
         let (skipped, bytes) = newest(file, MOST).map_err(|cause| self.io("read", cause))?;
         let name = self.path.display();
         if skipped > 0 {
-            let text = format!("{name}: only the newest {} are read; {} older are left out", size(MOST), size(skipped));
+            let text =
+                format!("{name}: only the newest {} are read; the older {} are skipped", size(MOST), size(skipped));
             loaded.warnings.push(text);
         }
         for (at, line) in bytes.split_inclusive(|byte| *byte == b'\n').enumerate() {
             match read_line(line) {
                 Ok(event) => loaded.events.push(event),
-                Err(why) => loaded.warnings.push(format!("{name}:{}: line left out: {why}", at + 1)),
+                Err(why) => loaded.warnings.push(format!("{name}:{}: line skipped: {why}", at + 1)),
             }
         }
         Ok(loaded)
@@ -296,7 +297,7 @@ fn write_line(event: &LocalEvent) -> Result<String, LocalLogError> {
 
 fn read_line(line: &[u8]) -> Result<LocalEvent, String> {
     let line: ChecksummedEvent<'_> =
-        serde_json::from_slice(line).map_err(|error| format!("not a line of a journal ({error})"))?;
+        serde_json::from_slice(line).map_err(|error| format!("not a journal line ({error})"))?;
     if checksum(line.event.get()) != line.sum {
         return Err("its checksum does not match".to_owned());
     }
@@ -364,7 +365,7 @@ mod tests {
         let loaded = journal.load().await.unwrap();
         assert_eq!(texts(&loaded), ["one", "three", "four"]);
         assert_eq!(loaded.warnings.len(), 1);
-        assert!(loaded.warnings[0].contains("swarm1.jsonl:2: line left out: its checksum"), "{:?}", loaded.warnings);
+        assert!(loaded.warnings[0].contains("swarm1.jsonl:2: line skipped: its checksum"), "{:?}", loaded.warnings);
         let aside = home.path().join("swarm1.jsonl.torn");
         assert_eq!(std::fs::read_to_string(&aside).unwrap(), format!("{}\n", &text[..40]));
         assert_eq!(mode(&aside), 0o600);
@@ -446,6 +447,6 @@ mod tests {
         let file = home.path().join("file");
         std::fs::write(&file, "").unwrap();
         let error = LocalLog::new(&file, "s", false).append(&note("x")).await.unwrap_err();
-        assert!(error.to_string().starts_with("cannot make the folder of "), "{error}");
+        assert!(error.to_string().starts_with("cannot create the folder of "), "{error}");
     }
 }

@@ -3,7 +3,7 @@
 
 /// The note shown when the journal is on disk.
 pub const LOCAL_JOURNAL: &str =
-    "changes are journaled on this machine only: another manager sees neither them nor that one is running";
+    "the journal is on this machine only: pinnace on other machines cannot see past or running changes";
 
 mod file_store;
 mod local_log;

@@ -214,7 +214,9 @@ impl Journal {
                 Ok(if ours { ClaimResult::Ours(Box::new(ticket)) } else { ClaimResult::Taken(Box::new(ticket)) })
             }
             (None, Err(fault)) => Err(fault),
-            (None, Ok(())) => Err(DockerError::bad("the claim", "the ticket was written but does not exist")),
+            (None, Ok(())) => {
+                Err(DockerError::bad("registering the change", "the journal entry was written, but cannot be found"))
+            }
         }
     }
 
@@ -278,7 +280,9 @@ fn observed(change: ChangeId, read: Option<Result<ChangeRecord, UnreadableRecord
 fn read_record(config: &ConfigObject) -> Result<ChangeRecord, UnreadableRecord> {
     let unreadable = |why: String, is_newer| UnreadableRecord { config: config.name.clone(), why, is_newer };
     serde_json::from_slice(&config.data).map_err(|error| match serde_json::from_slice::<RecordVersion>(&config.data) {
-        Ok(RecordVersion { v }) if v > VERSION => unreadable("a newer pinnace wrote it".to_owned(), true),
+        Ok(RecordVersion { v }) if v > VERSION => {
+            unreadable("it was written by a newer version of pinnace".to_owned(), true)
+        }
         _ => unreadable(clean(&error.to_string()), false),
     })
 }

@@ -237,7 +237,7 @@ impl TaskLog<'_> {
 
     /// Counts lines until there are enough, or a limit is reached.
     async fn count(self, range: LogRange, is_enough: impl Fn(&Counted) -> bool) -> Result<Counted, Unread> {
-        let too_slow = || Unread::Fault("its node does not answer in time".to_owned());
+        let too_slow = || Unread::Fault("the task's node did not answer in time".to_owned());
         let patience = || self.deadline.min(Instant::now() + SILENCE);
         let turn = timeout_at(self.deadline, self.docker.log_turn(range)).await.map_err(|_| too_slow())?;
         let stream = timeout_at(patience(), self.docker.logs_in_turn(turn, LogTarget::Task(&self.task.id), range));

@@ -117,7 +117,9 @@ pub(crate) async fn last_lines_within(
             |line: LogLine| LogEntry { at: line.at, task: Arc::default(), origin: line.source, text: line.text };
         Ok(lines.into_iter().map(entry).collect())
     };
-    timeout(SILENCE, read).await.unwrap_or_else(|_| Err(DockerError::bad("reading logs", "its node does not answer")))
+    timeout(SILENCE, read)
+        .await
+        .unwrap_or_else(|_| Err(DockerError::bad("reading logs", "the task's node does not answer")))
 }
 
 struct LogReader<'a, F> {

@@ -607,7 +607,10 @@ mod tests {
         let lost = links(&seen);
         assert!(matches!(lost[0], ConnectionState::Lost { why, .. } if why.contains("broke")), "{seen:?}");
         let ConnectionState::Lost { why, hint } = lost[1] else { panic!("{seen:?}") };
-        assert!(why.contains("nothing listens") && hint.contains("check that the engine runs"), "{why}: {hint}");
+        assert!(
+            why.contains("nothing is listening") && hint.contains("check that the Docker daemon is running"),
+            "{why}: {hint}"
+        );
         assert!(links(&seen).len() < 8, "with growing pauses");
         server.up();
         sleep(Duration::from_secs(11)).await;
@@ -642,7 +645,7 @@ mod tests {
             ("60-worker-services.json", "is a worker", "promote"),
             (OUTSIDE, "not in a swarm", "docker swarm init"),
             ("60-noquorum-services-t25.json", "no leader", "more than half"),
-            ("", "no answer within 10 s", "check the engine's host"),
+            ("", "no answer within 10 s", "check the Docker host"),
         ];
         for (file, says, helps) in table {
             let server = FakeEngine::new(move |call| match call.path.trim_start_matches("/v1.41") {

@@ -166,7 +166,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         while self.painted != (true, true) {
             match self.calls.next().await {
                 Some(news) => self.hear(news)?,
-                None => return Err(DockerError::bad("reading the swarm", "the first lists did not arrive").into()),
+                None => return Err(DockerError::bad("reading the swarm", "the initial state did not arrive").into()),
             }
         }
         let mut events = self.docker.events(since).await?;
@@ -361,7 +361,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             self.begin(CallKind::ChangeTicket, async move {
                 let read = journal.ticket(&id).await?.map(cleaned);
                 let ticket =
-                    read.ok_or_else(|| DockerError::bad("reading a ticket of the journal", "it is not a ticket"))?;
+                    read.ok_or_else(|| DockerError::bad("reading a journal entry", "it does not describe a change"))?;
                 Ok(CallResult::ChangeTicket(Box::new(ticket)))
             });
         }

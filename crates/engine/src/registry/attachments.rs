@@ -131,8 +131,9 @@ impl RegistryClientInner {
             }
         }
         if is_cut {
-            failure =
-                Some(LookupError::Other("it has too many signatures and attestations: not all were read".to_owned()));
+            failure = Some(LookupError::Other(
+                "the image has too many signatures and attestations: not all were read".to_owned(),
+            ));
         }
         (found, failure)
     }

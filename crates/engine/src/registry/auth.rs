@@ -106,7 +106,7 @@ pub(super) fn basic(user: &str, password: &Redacted) -> HeaderValue {
 /// Builds the `Authorization` value `Bearer …`; an error if the token holds characters that no header can carry.
 pub(super) fn bearer(token: &str) -> Result<HeaderValue, LookupError> {
     sensitive(&format!("Bearer {token}"))
-        .ok_or_else(|| LookupError::Other("the token is not valid in a header".to_owned()))
+        .ok_or_else(|| LookupError::Other("the token contains characters that an HTTP header cannot carry".to_owned()))
 }
 
 fn sensitive(text: &str) -> Option<HeaderValue> {
@@ -123,7 +123,7 @@ pub(super) fn token_request(
     scope: &str,
     secret: Option<&RegistryCredential>,
 ) -> Result<Request<Bytes>, LookupError> {
-    let odd = || LookupError::Other("the registry names no usable token server".to_owned());
+    let odd = || LookupError::Other("the registry did not provide a usable token server".to_owned());
     let uri: Uri = realm.parse().map_err(|_| odd())?;
     if uri.scheme().is_none() || uri.authority().is_none() {
         return Err(odd());
@@ -168,12 +168,12 @@ pub(super) fn token_of(answer: &HttpResponse, server: &str, shown: bool) -> Resu
         StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(LookupError::NoCredentials),
         status => Err(match refusal(status, &answer.body) {
             LookupError::Status { code, reason } if reason.is_empty() => {
-                LookupError::Status { code, reason: format!("said its token server {server}") }
+                LookupError::Status { code, reason: format!("from its token server {server}") }
             }
             LookupError::Status { code, reason } => {
                 LookupError::Status { code, reason: format!("its token server {server} said: {reason}") }
             }
-            LookupError::NotFound => LookupError::Other(format!("its token server {server} has no such address")),
+            LookupError::NotFound => LookupError::Other(format!("the token endpoint was not found on {server}")),
             why => why,
         }),
     }
@@ -306,7 +306,7 @@ mod tests {
     #[tokio::test]
     async fn a_token_server_that_fails_is_named() {
         for (reply, why) in [
-            (status(503), answered(503, "said its token server auth.example")),
+            (status(503), answered(503, "from its token server auth.example")),
             (
                 status(500).body(r#"{"details":"no database"}"#),
                 answered(500, "its token server auth.example said: no database"),
@@ -445,9 +445,8 @@ mod tests {
                     };
                     let registry = fake.registry(CredentialStore::default());
                     registry.login("reg.example", secret);
-                    let text = format!(
-                        "reg.example redirects to {host}, which requires a login; no credentials were sent there"
-                    );
+                    let text =
+                        format!("reg.example redirects to {host}, which requires credentials; none were sent there");
                     let refusal = LookupError::Other(text);
                     assert_eq!(registry.look(&image("reg.example/a/b:1")).await, Err(refusal.clone()), "{case}");
                     assert_eq!(registry.tags(&image("reg.example/a/b")).await, Err(refusal), "{case}");

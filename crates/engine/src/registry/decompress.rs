@@ -24,7 +24,7 @@ const WINDOW: u64 = 64 << 20;
 /// The maximum length of a library's message that is repeated, in characters.
 const SAID: usize = 100;
 /// The error for a layer that unpacks to more than the limit.
-const BOMB: &str = "unpacked it exceeds the size limit: it may be a decompression bomb";
+const BOMB: &str = "the unpacked layer exceeds the size limit, and may be a decompression bomb";
 /// The size of the read buffer, in bytes.
 const PIECE: usize = 64 * 1024;
 
@@ -86,7 +86,7 @@ pub(super) fn unpack(
     io::copy(&mut packed, &mut io::sink()).map_err(|error| cause(&error))?;
     let found = format!("sha256:{}", hex(&packed.into_inner().sum.finalize()));
     if found != digest.as_str() {
-        return Err(format!("the received data has another digest: {found}"));
+        return Err(format!("the received data has a different digest: {found}"));
     }
     tree.settle();
     Ok(())
@@ -214,7 +214,7 @@ impl TarExtendedHeader {
 
 fn cause(error: &io::Error) -> String {
     if error.kind() == io::ErrorKind::UnexpectedEof {
-        return "it ends too early".to_owned();
+        return "the data is truncated".to_owned();
     }
     // Our own message is a whole sentence; the libraries' messages repeat the input that they failed on.
     let said: String = clean(&error.to_string()).chars().take(SAID).collect();

@@ -105,7 +105,7 @@ fn both(ours: &str, engine: Result<ResolvedImage, LookupError>) -> Result<Resolv
             LookupError::Unreachable(if ours.ends_with(reason) {
                 ours.to_owned()
             } else {
-                format!("{ours}; the engine: {reason}")
+                format!("{ours}; Docker reports: {reason}")
             })
         }
         why @ LookupError::Filtered => LookupError::Unreachable(format!("{ours}; {}", why.text())),
@@ -188,7 +188,7 @@ mod tests {
             ),
             (
                 RegistryConnectError::Silent("r:5000".into(), Duration::from_secs(2)),
-                "r:5000 did not answer within 2 s; the engine: connection refused",
+                "r:5000 did not answer within 2 s; Docker reports: connection refused",
             ),
         ] {
             let error = both(&ours.to_string(), Err(LookupError::Unreachable(theirs.into()))).unwrap_err();
@@ -216,7 +216,7 @@ mod tests {
         let texts = texts.each_ref().map(String::as_str);
         let (facts, counts) = many(&resolver, &texts, lost()).await;
         assert_eq!((counts.all.into_inner(), counts.most.into_inner()), (2, 1));
-        let both = "the name name-a.x does not resolve from here; the engine: i/o timeout";
+        let both = "the name name-a.x does not resolve on this machine; Docker reports: i/o timeout";
         assert_eq!(facts[0].failed(), Some(&LookupError::Unreachable(both.into())));
         assert_eq!(many(&resolver, &texts[..1], Ok(fact())).await.1.all.into_inner(), 0, "within the minute");
         tokio::time::advance(Duration::from_secs(61)).await;

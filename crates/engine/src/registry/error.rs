@@ -19,7 +19,7 @@ const WORDS: usize = 200;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryConnectError {
     /// The name does not resolve, or the resolver failed.
-    #[error("the name {0} does not resolve from here")]
+    #[error("the name {0} does not resolve on this machine")]
     NoName(String),
     /// The resolver did not answer within the limit.
     #[error("the name {0} did not resolve within {seconds} s", seconds = .1.as_secs())]
@@ -31,10 +31,13 @@ pub enum RegistryConnectError {
     #[error("{start}{1}", start = LookupError::refused_by(.0))]
     Refused(String, String),
     /// The host answers a TLS handshake in plain HTTP.
-    #[error("no TLS with {0}: {plain}, and this engine does not declare it insecure", plain = LookupError::PLAIN_HTTP)]
+    #[error(
+        "cannot set up TLS with {0}: {plain}, and is not in Docker's `insecure-registries`",
+        plain = LookupError::PLAIN_HTTP
+    )]
     PlainHttp(String),
     /// The TLS handshake failed, or its settings could not be loaded; the second value is the cause.
-    #[error("no TLS with {0}: {1}")]
+    #[error("cannot set up TLS with {0}: {1}")]
     Tls(String, String),
     /// The proxy makes no connection; the text names it, and the cause.
     #[error("{0}")]
@@ -81,7 +84,8 @@ fn handshake_error(address: String, error: &io::Error) -> RegistryConnectError {
 
 pub(super) fn wants_certificate(host: &str) -> String {
     format!(
-        "it wants a client certificate that it knows: put client.cert and client.key, readable for this user, into {DOCKER_CERTS}/{host}"
+        "it requires a trusted client certificate: put client.cert and client.key, readable by this user, \
+         into {DOCKER_CERTS}/{host}"
     )
 }
 
@@ -95,7 +99,7 @@ pub enum RegistryHttpError {
     #[error("{0}: {1}")]
     Broken(String, String),
     /// The answer is larger than the limit for its kind.
-    #[error("the answer of {0} is larger than {1} bytes")]
+    #[error("the response from {0} is larger than {1} bytes")]
     TooLarge(String, usize),
     /// The request could not be built: the host or path does not form a URL.
     #[error("{0}")]

@@ -138,20 +138,27 @@ impl RegistryClientInner {
         let refused = |cause: String, hint: String| Err(LookupError::Credentials { cause, hint });
         if !self.policy.is_insecure(authority) {
             let cause = format!("{authority} asks for credentials over plain http; they were not sent");
-            return refused(cause, format!("make {authority} ask for them over https"));
+            return refused(cause, format!("configure {authority} to ask for credentials over https"));
         }
         if self.scheme_of(authority).await == "https" {
-            let cause =
-                format!("{authority} asks for credentials over plain http, although it has https; they were not sent");
-            return refused(cause, format!("make {authority} ask for them over https"));
+            let cause = format!(
+                "{authority} asks for credentials over plain http, although it supports https; they were not sent"
+            );
+            return refused(cause, format!("configure {authority} to ask for credentials over https"));
         }
         if self.insecure.has_had_tls(authority) {
-            let cause = format!("{authority} had https before and has only plain http now; no credentials were sent");
-            let file =
-                self.insecure.file.as_ref().map_or("the list of such hosts".to_owned(), |it| it.display().to_string());
+            let cause =
+                format!("{authority} used https before, but now offers only plain http; no credentials were sent");
+            let file = self
+                .insecure
+                .file
+                .as_ref()
+                .map_or("the list of known https registries".to_owned(), |it| it.display().to_string());
             return refused(
                 cause,
-                format!("check the registry and the network; if this is intended, remove its line from {file}"),
+                format!(
+                    "check the registry and the network; if this is intended, remove the registry's line from {file}"
+                ),
             );
         }
         Ok(())

@@ -151,7 +151,7 @@ impl RegistryHttpClient {
             && realm.to_lowercase().contains("proxy")
             && !head.headers.contains_key("docker-distribution-api-version");
         if is_its_refusal && let Some(proxy) = proxy {
-            let why = format!("the proxy {} refuses its login", proxy.name);
+            let why = format!("the proxy {} rejected the proxy credentials", proxy.name);
             return Err((RegistryConnectError::Proxy(why).into(), false));
         }
         lock(&self.versions).insert(host.clone(), head.version);
@@ -281,7 +281,7 @@ mod tests {
             _ => status(200).body(vec![b' '; 5 << 20]),
         });
         let why = fake.registry(CredentialStore::default()).look(&image("reg.example/pg:1")).await;
-        assert_eq!(why, Err(LookupError::Other("the answer of reg.example is larger than 4194304 bytes".into())));
+        assert_eq!(why, Err(LookupError::Other("the response from reg.example is larger than 4194304 bytes".into())));
     }
 
     #[tokio::test]
@@ -295,7 +295,10 @@ mod tests {
         let registry = Fake::new(|_| status(200)).registry(CredentialStore::default());
         let nowhere = image("nowhere.example/pg:1");
         let why = registry.look(&nowhere).await;
-        assert_eq!(why, Err(LookupError::Unreachable("the name nowhere.example does not resolve from here".into())));
+        assert_eq!(
+            why,
+            Err(LookupError::Unreachable("the name nowhere.example does not resolve on this machine".into()))
+        );
         assert!(registry.is_unresolved(&nowhere));
     }
 

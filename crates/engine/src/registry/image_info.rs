@@ -45,14 +45,14 @@ impl RegistryClientInner {
                     continue;
                 }
                 Manifest::Other => {
-                    let what = "its manifest has an unsupported type (neither OCI nor Docker schema 2)";
+                    let what = "the image's manifest has an unsupported type (neither OCI nor Docker schema 2)";
                     return Err(LookupError::Other(what.to_owned()));
                 }
             };
             annotations.extend(single.annotations.clone());
             let (Some(config), Some(mut layers)) = (&single.config, single.layers.clone()) else {
                 return Err(LookupError::Other(
-                    "it has digests other than sha256, which cannot be verified".to_owned(),
+                    "the image has digests other than sha256, which cannot be verified".to_owned(),
                 ));
             };
             let read = self.configuration(image, config).await?;
@@ -97,7 +97,7 @@ impl RegistryClientInner {
         let accept = super::manifest_parser::accepted();
         let body = self.get_checked(image, &path, &accept, &attestation.digest, super::image_requests::MOST).await?;
         let manifest: OciImageManifest = serde_json::from_slice(&body)
-            .map_err(|error| LookupError::Other(format!("its attestation cannot be read: {error}")))?;
+            .map_err(|error| LookupError::Other(format!("the image's attestation cannot be read: {error}")))?;
         let is_list = |notes: &std::collections::BTreeMap<String, String>| {
             notes.get(PREDICATE.0).is_some_and(|kind| kind == PREDICATE.1)
         };
@@ -106,14 +106,14 @@ impl RegistryClientInner {
         let body = self.get_checked(image, &format!("blobs/{blob}"), "*/*", &blob, LARGEST).await?;
         Package::read_all(&body)
             .map(Some)
-            .map_err(|error| LookupError::Other(format!("its list of packages cannot be read: {error}")))
+            .map_err(|error| LookupError::Other(format!("the image's package list cannot be read: {error}")))
     }
 }
 
 /// Names a listed manifest that the registry does not have. Whether a node needs that one, the look-up of the image says.
 fn gone(why: LookupError, digest: &Digest) -> LookupError {
     match why {
-        LookupError::NotFound => LookupError::Other(format!("the registry does not have its manifest {digest}")),
+        LookupError::NotFound => LookupError::Other(format!("the registry does not have the manifest {digest}")),
         why => why,
     }
 }
@@ -278,9 +278,9 @@ mod tests {
         }
         let registry = store.fake().registry(CredentialStore::default());
         for (digest, cause) in [
-            (lost, format!("the registry does not have its manifest {}", sha(b"lost"))),
-            (odd, "it has digests other than sha256, which cannot be verified".to_owned()),
-            (old, "its manifest has an unsupported type (neither OCI nor Docker schema 2)".to_owned()),
+            (lost, format!("the registry does not have the manifest {}", sha(b"lost"))),
+            (odd, "the image has digests other than sha256, which cannot be verified".to_owned()),
+            (old, "the image's manifest has an unsupported type (neither OCI nor Docker schema 2)".to_owned()),
             (round, "more than 3 indexes are nested".to_owned()),
         ] {
             let why = registry.image_info(&image(&format!("reg.example/pg@{digest}"))).await.unwrap_err();
@@ -319,7 +319,7 @@ mod tests {
         assert_eq!((first.is_ok(), asked.as_str()), (true, "HEAD GET GET GET"));
         assert_eq!(described(&store, cache.path()).await, (first, "HEAD HEAD".to_owned()));
         store.things.remove(&amd);
-        let gone = LookupError::Other(format!("the registry does not have its manifest {amd}"));
+        let gone = LookupError::Other(format!("the registry does not have the manifest {amd}"));
         assert_eq!(described(&store, cache.path()).await.0, Err(gone));
         store.things.remove(&top);
         assert_eq!(described(&store, cache.path()).await.0, Err(LookupError::NotFound));

@@ -81,7 +81,7 @@ impl RegistryClientInner {
             return Err(manifest_parser::no_manifest(&kind));
         }
         if let Some(wanted) = image.digest.as_ref().filter(|wanted| **wanted != digest) {
-            return Err(LookupError::Other(format!("asked for {wanted}, {} answered with {digest}", image.host)));
+            return Err(LookupError::Other(format!("requested {wanted}, but {} returned {digest}", image.host)));
         }
         let manifest = self.manifest(image, &digest, body.map_or(ManifestAnswer::Exists, ManifestAnswer::Body)).await?;
         let mut fact = ResolvedImage::new(digest, None);
@@ -156,7 +156,7 @@ impl RegistryClientInner {
             Ok(answer.body)
         } else {
             Err(LookupError::Other(format!(
-                "the content that {} serves as {digest} has another digest: {found}",
+                "the content that {} serves as {digest} has a different digest: {found}",
                 image.host
             )))
         }
@@ -355,8 +355,7 @@ impl RegistryClientInner {
                 if answer.status == StatusCode::UNAUTHORIZED && !is_home {
                     let from = home.1.as_ref().map_or("", |it| it.as_str());
                     let to = answer.host();
-                    let text =
-                        format!("{from} redirects to {to}, which requires a login; no credentials were sent there");
+                    let text = format!("{from} redirects to {to}, which requires credentials; none were sent there");
                     return Err(LookupError::Other(text));
                 }
                 return Ok(answer);

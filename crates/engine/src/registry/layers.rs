@@ -71,7 +71,7 @@ impl RegistryClientInner {
         let of = about.size();
         if of > bounds.bytes {
             let (all, most) = (megabytes(of), megabytes(bounds.bytes));
-            return Err(LookupError::Other(format!("its layers have {all}, and the limit is {most}")));
+            return Err(LookupError::Other(format!("the image's layers total {all}, but the limit is {most}")));
         }
         let mut reading = LayerReadProgress { layer: 0, layers: about.layers.len(), bytes: 0, of };
         let left = bounds.unpacked_for(of);
@@ -82,9 +82,9 @@ impl RegistryClientInner {
             let named = |why: LookupError| match why {
                 // A missing layer means that the whole image cannot be pulled.
                 LookupError::NotFound => {
-                    LookupError::Other(format!("the registry does not have its layer {}", layer.digest))
+                    LookupError::Other(format!("the registry does not have the layer {}", layer.digest))
                 }
-                LookupError::Other(text) => LookupError::Other(format!("its layer {}: {text}", layer.digest)),
+                LookupError::Other(text) => LookupError::Other(format!("layer {}: {text}", layer.digest)),
                 why => why,
             };
             work = self.layer(image, layer, work, bounds, &mut reading, &progress).await.map_err(named)?;
@@ -262,7 +262,7 @@ mod tests {
     /// Returns the paths of one layer, or the error.
     async fn one(blob: &[u8], media_type: &str, bounds: &LayerLimits) -> Result<Vec<String>, String> {
         let files = read(&serving(&[blob.to_vec()]), vec![layer(blob, media_type)], bounds).await;
-        let prefix = format!("its layer {}: ", sha(blob));
+        let prefix = format!("layer {}: ", sha(blob));
         match files {
             Ok(files) => Ok(files.into_iter().map(|file| file.path).collect()),
             Err(LookupError::Other(text)) => Err(text.strip_prefix(&prefix).unwrap_or(&text).to_owned()),
@@ -359,9 +359,13 @@ mod tests {
             (
                 gzip(&tarred(&["a"]).repeat(100)),
                 LayerLimits { unpacked: 600, ..bounds.clone() },
-                "unpacked it exceeds the size limit: it may be a decompression bomb",
+                "the unpacked layer exceeds the size limit, and may be a decompression bomb",
             ),
-            (gzip(&tar), LayerLimits { bytes: 10, ..bounds.clone() }, "its layers have 1 MB, and the limit is 1 MB"),
+            (
+                gzip(&tar),
+                LayerLimits { bytes: 10, ..bounds.clone() },
+                "the image's layers total 1 MB, but the limit is 1 MB",
+            ),
         ] {
             assert_eq!(one(&blob, OCI, &bounds).await, Err(cause.to_owned()));
         }
@@ -389,7 +393,7 @@ mod tests {
         // 64 MiB of zeros behind the file's header, from 2 KiB.
         let blob = [zstd(file.as_bytes()), zstd_bomb(512)].concat();
         let bounds = LayerLimits { unpacked: 8 << 20, ..LayerLimits::default() };
-        let cause = "unpacked it exceeds the size limit: it may be a decompression bomb";
+        let cause = "the unpacked layer exceeds the size limit, and may be a decompression bomb";
         assert_eq!(one(&blob, OCI, &bounds).await, Err(cause.to_owned()));
     }
 
@@ -412,7 +416,7 @@ mod tests {
                 "it has an unsupported type: application/vnd.oci.image.layer.v1.tar+gzip+encrypted",
             ),
             (sparse.as_bytes().to_vec(), OCI, "it has files in an old sparse format, which is not supported"),
-            (good[..good.len() / 2].to_vec(), OCI, "it ends too early"),
+            (good[..good.len() / 2].to_vec(), OCI, "the data is truncated"),
             (
                 vec![b'x'; 2048],
                 OCI,
@@ -439,7 +443,7 @@ mod tests {
         for (layer, cause) in [
             (
                 ImageLayer { size: size as u64, ..named.clone() },
-                format!("the received data has another digest: {}", sha(&other)),
+                format!("the received data has a different digest: {}", sha(&other)),
             ),
             (ImageLayer { size: 5, ..named.clone() }, "it is longer than the 5 bytes in its manifest".to_owned()),
             (
@@ -448,10 +452,10 @@ mod tests {
             ),
         ] {
             let why = read(&fake, vec![layer], &LayerLimits::default()).await;
-            assert_eq!(why, Err(LookupError::Other(format!("its layer {}: {cause}", named.digest))));
+            assert_eq!(why, Err(LookupError::Other(format!("layer {}: {cause}", named.digest))));
         }
         let gone = read(&Fake::new(|_| status(404)), vec![named.clone()], &LayerLimits::default()).await;
-        assert_eq!(gone, Err(LookupError::Other(format!("the registry does not have its layer {}", named.digest))));
+        assert_eq!(gone, Err(LookupError::Other(format!("the registry does not have the layer {}", named.digest))));
         let denied = read(&Fake::new(|_| status(403)), vec![named], &LayerLimits::default()).await;
         assert_eq!(denied, Err(answered(403, "")));
     }
@@ -497,8 +501,8 @@ mod tests {
                 _ => status(401).with("www-authenticate", challenge),
             });
             let why = read(&fake, vec![layer(&blob, OCI)], &LayerLimits::default()).await.unwrap_err();
-            let text = "reg.example redirects to evil.example, which requires a login; no credentials were sent there";
-            assert_eq!(why, LookupError::Other(format!("its layer {}: {text}", sha(&blob))), "{challenge}");
+            let text = "reg.example redirects to evil.example, which requires credentials; none were sent there";
+            assert_eq!(why, LookupError::Other(format!("layer {}: {text}", sha(&blob))), "{challenge}");
             let elsewhere: Vec<Came> =
                 fake.came().into_iter().filter(|came| came.host != "https://reg.example").collect();
             let path = format!("GET https://evil.example/v2/pg/blobs/{}", sha(&blob));

@@ -105,8 +105,8 @@ pub(super) fn read(body: &[u8]) -> Manifest {
 /// Explains an answer that is no manifest of an image; `kind` is its media type.
 pub(super) fn no_manifest(kind: &str) -> LookupError {
     LookupError::Other(match kind {
-        "" => "it answers with something that is not an image's manifest".to_owned(),
-        _ => format!("it answers with something that is not an image's manifest ({kind})"),
+        "" => "the response is not an image manifest".to_owned(),
+        _ => format!("the response is not an image manifest ({kind})"),
     })
 }
 

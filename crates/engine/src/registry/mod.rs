@@ -445,12 +445,12 @@ mod tests {
             (
                 "text/html; charset=utf-8",
                 "<html>Sign in</html>",
-                "it answers with a web page (text/html), not as a registry",
+                "the registry responds with a web page (text/html), not as a registry",
             ),
-            ("application/json", "{}", "not an image's manifest (application/json)"),
-            ("application/json", "[]", "not an image's manifest (application/json)"),
-            ("application/vnd.docker.distribution.manifest.v1+prettyjws", schema_one, "in an old format only"),
-            ("", "", "something that is not an image's manifest"),
+            ("application/json", "{}", "not an image manifest (application/json)"),
+            ("application/json", "[]", "not an image manifest (application/json)"),
+            ("application/vnd.docker.distribution.manifest.v1+prettyjws", schema_one, "only in an old format"),
+            ("", "", "the response is not an image manifest"),
         ] {
             for with_digest in [false, true] {
                 let fake = Fake::new(move |_| {
@@ -482,10 +482,10 @@ mod tests {
         let fake = Fake::new(|_| status(200).with("docker-content-digest", sha(b"other")).body(index()));
         let registry = fake.registry(CredentialStore::default());
         let why = registry.look(&image("reg.example/pg:1")).await.unwrap_err();
-        assert!(matches!(&why, LookupError::Other(text) if text.contains("has another digest")), "{why:?}");
+        assert!(matches!(&why, LookupError::Other(text) if text.contains("has a different digest")), "{why:?}");
         let wanted = image(&format!("reg.example/pg@{}", sha(b"wanted")));
         let why = registry.look(&wanted).await.unwrap_err();
-        assert!(matches!(&why, LookupError::Other(text) if text.starts_with("asked for sha256:")), "{why:?}");
+        assert!(matches!(&why, LookupError::Other(text) if text.starts_with("requested sha256:")), "{why:?}");
     }
 
     #[tokio::test]
@@ -543,6 +543,6 @@ mod tests {
             status(200).with("content-type", kind).with("docker-content-digest", sha(b"payload")).body("{}")
         });
         let why = fake.registry(CredentialStore::default()).look(&image("r.example/a:1")).await.unwrap_err();
-        assert!(why.text().contains("old format") && why.hint("r.example").contains("push it again"), "{why:?}");
+        assert!(why.text().contains("old format") && why.hint("r.example").contains("push the image again"), "{why:?}");
     }
 }

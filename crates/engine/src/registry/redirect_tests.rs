@@ -133,7 +133,7 @@ async fn no_password_in_the_clear_where_https_ever_answered() {
     for registry in [first, client(&fake)] {
         let why = registry.look(&image).await.unwrap_err();
         assert!(
-            matches!(&why, LookupError::Credentials { cause, .. } if cause.contains("had https before")),
+            matches!(&why, LookupError::Credentials { cause, .. } if cause.contains("used https before")),
             "{why:?}"
         );
     }

@@ -61,7 +61,7 @@ impl FileTree {
             return Err(format!("the image has more than the limit of {} files", self.most));
         }
         if self.names > NAMES {
-            return Err(format!("the names of its files take more than {} MB", NAMES >> 20));
+            return Err(format!("the image's file names take more than {} MB", NAMES >> 20));
         }
         if path.contains(&0) {
             return Err("it has a path with a zero byte, which no system can store".to_owned());
@@ -69,7 +69,7 @@ impl FileTree {
         let Some(parts) = parts(path) else {
             // The engine refuses the whole layer too (moby, `pkg/archive`: "is outside of").
             let shown: String = clean(&String::from_utf8_lossy(path)).chars().take(100).collect();
-            return Err(format!("it has a path that leads out of the image, which an engine refuses: `{shown}`"));
+            return Err(format!("it has a path that leads out of the image, which Docker refuses: `{shown}`"));
         };
         let Some((name, folder)) = parts.split_last() else { return Ok(()) };
         if folder.iter().any(|part| part.starts_with(WHITEOUT)) {
@@ -222,14 +222,14 @@ mod tests {
         assert_eq!(error, "the image has more than the limit of 2 files");
         for path in ["../a", "a/../../b", "/../etc/passwd"] {
             let error = FileTree::new(9).add(path.as_bytes(), FileKind::File, 0).unwrap_err();
-            assert_eq!(error, format!("it has a path that leads out of the image, which an engine refuses: `{path}`"));
+            assert_eq!(error, format!("it has a path that leads out of the image, which Docker refuses: `{path}`"));
         }
         let error = FileTree::new(9).add(&[b'a'; 5000], FileKind::File, 0).unwrap_err();
         assert_eq!(error, "it has a path of more than 4096 bytes");
         let mut tree = FileTree::new(usize::MAX);
         let path = "d".repeat(4000);
         let error = (0..).find_map(|_| tree.add(path.as_bytes(), FileKind::Dir, 0).err()).unwrap();
-        assert_eq!(error, "the names of its files take more than 128 MB");
+        assert_eq!(error, "the image's file names take more than 128 MB");
     }
 
     proptest::proptest! {

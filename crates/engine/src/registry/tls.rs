@@ -199,7 +199,8 @@ mod tests {
         assert_eq!(
             text,
             format!(
-                "no TLS with {host}: its certificate is not signed by a known CA: put the CA into /etc/docker/certs.d/{host}/ca.crt"
+                "cannot set up TLS with {host}: its certificate is not signed by a known CA: \
+                 put the CA into /etc/docker/certs.d/{host}/ca.crt"
             )
         );
     }

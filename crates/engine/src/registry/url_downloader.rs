@@ -38,9 +38,9 @@ impl UrlDownloader {
     }
 
     async fn follow(&self, address: &str, most: usize) -> Result<Bytes, String> {
-        let mut uri: Uri = address.parse().map_err(|error| format!("not an address: {error}"))?;
+        let mut uri: Uri = address.parse().map_err(|error| format!("not a valid URL: {error}"))?;
         if !matches!(uri.scheme_str(), Some("http" | "https")) || uri.authority().is_none() {
-            return Err("not an address: it must begin with http:// or https://".to_owned());
+            return Err("not a valid URL: it must begin with http:// or https://".to_owned());
         }
         let agent = HeaderValue::from_static(concat!("pinnace/", env!("CARGO_PKG_VERSION")));
         for _ in 0..=HOPS {
@@ -68,7 +68,7 @@ impl UrlDownloader {
 fn describe(fault: RegistryHttpError) -> String {
     match fault {
         RegistryHttpError::Dial(RegistryConnectError::PlainHttp(host)) => {
-            format!("no TLS with {host}: it speaks plain http; write http:// if that is intended")
+            format!("cannot set up TLS with {host}: it speaks plain http; write http:// if that is intended")
         }
         other => other.to_string(),
     }

@@ -56,8 +56,11 @@ pub(crate) async fn signer(registry: &RegistryClient, query: &SignatureQuery) ->
             }
         }
     }
-    let why =
-        if reasons.is_empty() { format!("@{} has none", digest.short()) } else { cut(clean(&reasons.join("; ")), 400) };
+    let why = if reasons.is_empty() {
+        format!("@{} has no signature", digest.short())
+    } else {
+        cut(clean(&reasons.join("; ")), 400)
+    };
     failure.map_or(Ok(Err(why)), Err)
 }
 
@@ -83,12 +86,12 @@ impl<'a> RuleVerifier<'a> {
         };
         let key = match &rule.signer {
             Signer::Key(file) => {
-                Some(DerPublicKey::from_pem(&read(file)?).map_err(|_| format!("{file} is no public key"))?)
+                Some(DerPublicKey::from_pem(&read(file)?).map_err(|_| format!("{file} is not a public key"))?)
             }
             Signer::Keyless { .. } => None,
         };
         let unusable = |why: &dyn std::fmt::Display| {
-            format!("{} is no trusted root: {why}", rule.root.as_deref().unwrap_or_default())
+            format!("{} is not a valid trusted root: {why}", rule.root.as_deref().unwrap_or_default())
         };
         let root = rule.root.as_deref().map(read).transpose()?;
         let root = TrustedRoot::from_json(root.as_deref().unwrap_or(SIGSTORE_PRODUCTION_TRUSTED_ROOT))
@@ -101,10 +104,10 @@ impl<'a> RuleVerifier<'a> {
         const OTHER_IMAGE: &str = "a signature is for another digest";
         match attachment {
             Attachment::Bundle(bytes) => {
-                let bundle =
-                    Bundle::from_json(&String::from_utf8_lossy(bytes)).map_err(|_| "a bundle cannot be read")?;
+                let bundle = Bundle::from_json(&String::from_utf8_lossy(bytes))
+                    .map_err(|_| "a signature bundle cannot be read")?;
                 let SignatureContent::DsseEnvelope(envelope) = &bundle.content else {
-                    return Err("a bundle has no statement".to_owned());
+                    return Err("a signature bundle has no statement".to_owned());
                 };
                 let statement: Value = serde_json::from_slice(envelope.payload.as_bytes()).unwrap_or_default();
                 let hex = &digest.as_str()["sha256:".len()..];
@@ -134,7 +137,7 @@ impl<'a> RuleVerifier<'a> {
                     return self.by_key(payload, &SignatureBytes::new(STANDARD.decode(signature).unwrap_or_default()));
                 }
                 let bundle = legacy_bundle(payload, signature, annotations)
-                    .ok_or("a signature has no certificate, or no entry of a log")?;
+                    .ok_or("a signature has no certificate, or no transparency log entry")?;
                 self.verify_bundle(Artifact::from_blob(payload), &bundle)
             }
         }
@@ -145,22 +148,22 @@ impl<'a> RuleVerifier<'a> {
         let key = self.key.as_ref().and_then(|key| VerificationKey::from_spki(key).ok());
         let is_valid = key.is_some_and(|key| key.verify(message, signature).is_ok());
         let file = if let Signer::Key(file) = self.signer { file.as_str() } else { "" };
-        if is_valid { Ok(format!("the key {file}")) } else { Err(format!("a signature is not by the key {file}")) }
+        if is_valid { Ok(format!("the key {file}")) } else { Err(format!("a signature does not match the key {file}")) }
     }
 
     fn verify_bundle(&self, artifact: Artifact<'_>, bundle: &Bundle) -> Signed {
         let Signer::Keyless { identity, issuer } = self.signer else {
-            return Err("the rule names no identity".to_owned());
+            return Err("the trust rule specifies no identity".to_owned());
         };
         let policy = VerificationPolicy::any_identity().require_issuer(issuer);
         let policy = if self.has_certificate_log { policy } else { policy.skip_sct() };
         let verified = self
             .verifier
             .verify(artifact, bundle, &policy)
-            .map_err(|why| format!("a signature does not hold ({why})"))?;
+            .map_err(|why| format!("a signature is not valid ({why})"))?;
         match verified.identity().map(sigstore_verify::SubjectAltName::as_str) {
             Some(signer) if fits(identity, signer) => Ok(format!("{signer}, by {issuer}")),
-            signer => Err(format!("it is signed by {}, not by {identity}", signer.unwrap_or("nobody"))),
+            signer => Err(format!("the image is signed by {}, not by {identity}", signer.unwrap_or("nobody"))),
         }
     }
 }

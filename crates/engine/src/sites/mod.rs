@@ -100,13 +100,13 @@ impl SiteCheck {
     pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteStanding {
         let now = docker.clock().boottime();
         if now < *self.began.get_or_insert(now) + stuck && self.has_old_tasks(docker).await {
-            return SiteStanding::Waits("it is asked once the old tasks have stopped".to_owned());
+            return SiteStanding::Waits("the check starts once the old tasks have stopped".to_owned());
         }
         self.services.clear();
         if self.relabelled.is_some_and(|at| docker.clock().now().since(at) < LABEL_DISCOVERY) {
             let wait = span(LABEL_DISCOVERY);
             return SiteStanding::Confirms(format!(
-                "it is asked {wait} after the change of labels, once a proxy has read them"
+                "the check starts {wait} after the label change, so that the proxy can read the labels"
             ));
         }
         let (answer, _) =
@@ -124,7 +124,7 @@ impl SiteCheck {
                 why,
                 Command::Logs(self.stack.clone()) + " shows what the services have logged",
             )),
-            None if answer.passes() => SiteStanding::Confirms(format!("{answer}, which has to repeat")),
+            None if answer.passes() => SiteStanding::Confirms(format!("{answer}; checking again to confirm")),
             None => SiteStanding::Waits(answer.to_string()),
         }
     }

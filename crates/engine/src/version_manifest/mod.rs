@@ -370,7 +370,10 @@ mod tests {
         fs::write(&path, manifest("pg:1", 2)).unwrap();
         assert_eq!(versions.get().await.unwrap_err(), format!("{told}: unsupported schema_version 2 (want 1)"));
         fs::write(&path, vec![b' '; 2 * MOST]).unwrap();
-        assert_eq!(versions.get().await.unwrap_err(), format!("{told}: cannot be read: it is larger than 4.2 MB"));
+        assert_eq!(
+            versions.get().await.unwrap_err(),
+            format!("{told}: cannot be read: the file is larger than 4.2 MB")
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -411,7 +414,10 @@ mod tests {
             (status(503), "HTTP 503 Service Unavailable: not today".to_owned()),
             (Reply { after: Duration::from_secs(11), ..ok("pg:2") }, "no answer within 10 s".to_owned()),
             (newer(&manifest("pg:2", 2)), "unsupported schema_version 2 (want 1)".to_owned()),
-            (newer(&" ".repeat(MOST + 1)), "the answer of downloads.example is larger than 4194304 bytes".to_owned()),
+            (
+                newer(&" ".repeat(MOST + 1)),
+                "the response from downloads.example is larger than 4194304 bytes".to_owned(),
+            ),
         ] {
             web.now(move |_| reply.clone());
             versions.forget();
@@ -496,9 +502,9 @@ mod tests {
         for (url, why) in [
             ("https://down.example/m.json", "a redirect from https to plain http at plain.example was not followed"),
             ("https://round.example/m.json", "more than 5 redirects"),
-            ("https://nowhere.example/m.json", "the name nowhere.example does not resolve from here"),
-            ("ftp://x/m.json", "not an address: it must begin with http:// or https://"),
-            ("not an address", "not an address: invalid uri character"),
+            ("https://nowhere.example/m.json", "the name nowhere.example does not resolve on this machine"),
+            ("ftp://x/m.json", "not a valid URL: it must begin with http:// or https://"),
+            ("not an address", "not a valid URL: invalid uri character"),
         ] {
             assert_eq!(get(url).get().await.unwrap_err(), format!("{url}: {why}"));
         }
@@ -524,7 +530,7 @@ mod tests {
         };
         assert_eq!(image(&get("http").get().await.unwrap()), "h/pg:1");
         let error = get("https").get().await.unwrap_err();
-        let wanted = format!("no TLS with {host}: it speaks plain http; write http:// if that is intended");
+        let wanted = format!("cannot set up TLS with {host}: it speaks plain http; write http:// if that is intended");
         assert!(error.ends_with(&wanted), "{error}");
     }
 }

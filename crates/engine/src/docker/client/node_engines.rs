@@ -66,7 +66,7 @@ impl Docker {
         let checked = async {
             let reader = reader?;
             if reader.info().await.map_err(|fault| fault.why())?.engine.node != *node {
-                return Err("`node_host` leads to the engine of another node".to_owned());
+                return Err("`node_host` points to the Docker daemon of another node".to_owned());
             }
             Self::new(reader.endpoint().clone(), self.is_read_only()).map_err(|fault| fault.why())
         };
@@ -92,7 +92,7 @@ impl Docker {
                 return Ok(engine);
             }
             Ok(Err(fault)) => format!("`node_host` failed: {}", fault.why()),
-            Err(_) => format!("`node_host` gave no answer in {} s", CONNECT_TIMEOUT.as_secs()),
+            Err(_) => format!("`node_host` did not answer within {} s", CONNECT_TIMEOUT.as_secs()),
         };
         if engine.endpoint().host.is_ssh() {
             *reach = Reach::Refused(why.clone());

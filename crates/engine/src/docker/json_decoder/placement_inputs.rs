@@ -273,6 +273,6 @@ mod tests {
         let names: Vec<_> = contradicted.iter().map(|(name, _)| *name).collect();
         // Nothing says which nodes can mount a cluster volume, and the diagnosis says that.
         assert_eq!(names, ["CSI cluster volume missing"], "{contradicted:#?}");
-        assert!(contradicted[0].1.notes[0].contains("nosuchvol: which nodes can mount it is not known"));
+        assert!(contradicted[0].1.notes[0].contains("nosuchvol, and pinnace cannot tell which nodes support that"));
     }
 }

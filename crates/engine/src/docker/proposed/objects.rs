@@ -137,7 +137,7 @@ impl Docker {
                 let now = self.get_for_update(service).await?;
                 let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
                 let body = self.without_next_run(&now).await?;
-                self.post_body(&what("sending the login to"), &now, body, &login, "").await.map(drop)
+                self.post_body(&what("sending the registry credentials for"), &now, body, &login, "").await.map(drop)
             }
             ObjectStep::Finish { service } => {
                 let now = self.get_for_update(service).await?;

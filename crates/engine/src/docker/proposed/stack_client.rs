@@ -214,11 +214,11 @@ impl Docker {
             while let Some(Ok(_)) = body.frame().await {}
             let limit = resource
                 .and_then(refusals::size_limit)
-                .map(|limit| format!(", which takes {limit} bytes"))
+                .map(|limit| format!(", which allows at most {limit} bytes"))
                 .unwrap_or_default();
             return Ok(reply(
                 StatusCode::BAD_REQUEST,
-                &json!({ "message": format!("it is too large for the swarm{limit}") }),
+                &json!({ "message": format!("the content is too large for the swarm{limit}") }),
             ));
         }
         if head.method != Method::GET && head.method != Method::HEAD {
@@ -238,7 +238,7 @@ impl Docker {
                 (method, ..) => {
                     return Err(DockerError::bad(
                         WHAT,
-                        format!("pinnace does not know its write {method} {}", head.uri.path()),
+                        format!("pinnace does not support the Docker CLI's request {method} {}", head.uri.path()),
                     ));
                 }
             }

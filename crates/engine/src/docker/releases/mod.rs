@@ -114,7 +114,7 @@ impl Docker {
     async fn release_access(&self) -> Result<Access, DockerError> {
         let swarm = self.info().await?.engine.swarm;
         if swarm.is_empty() {
-            return Err(DockerError::bad("reading the releases", "the engine does not name its swarm"));
+            return Err(DockerError::bad("reading the releases", "Docker did not report the swarm's id"));
         }
         Ok(Access { swarm, switch: self.release_switch().await? })
     }

@@ -23,9 +23,9 @@ pub struct KeptRelease {
 
 #[derive(Debug, thiserror::Error)]
 pub enum NotKept {
-    #[error("no release is stored: {0}")]
+    #[error("the release was not stored: {0}")]
     Unfit(ReleaseFault),
-    #[error("no release is stored: {}", .0.why())]
+    #[error("the release was not stored: {}", .0.why())]
     Fault(#[from] DockerError),
 }
 

@@ -74,8 +74,8 @@ impl Docker {
     pub async fn enable_releases(&self, keep: Option<usize>) -> Result<Option<usize>, DockerError> {
         let what = "enabling releases";
         if self.key_service().await?.is_none() {
-            let key =
-                ReleaseKey::generate().ok_or_else(|| DockerError::bad(what, "this machine gives no random numbers"))?;
+            let key = ReleaseKey::generate()
+                .ok_or_else(|| DockerError::bad(what, "this machine cannot generate random numbers"))?;
             let spec = json!({
                 "Name": KEY_SERVICE,
                 "Labels": { KEY: key.label(), KEEP: keep.unwrap_or(KEPT_BY_DEFAULT).to_string() },

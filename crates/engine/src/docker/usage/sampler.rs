@@ -90,16 +90,16 @@ impl Sampler {
         let status = &task["Status"];
         Some(match (status["State"].as_str()?, status["Err"].as_str().unwrap_or_default()) {
             ("running", _) => SamplerTask::Running(task["ID"].as_str()?.to_owned()),
-            ("complete" | "shutdown", _) => SamplerTask::Ended("its sampler has ended".to_owned()),
+            ("complete" | "shutdown", _) => SamplerTask::Ended("the sampler on the node has stopped".to_owned()),
             (_, "") => SamplerTask::Starting,
             (_, error) if reports_full_disk(error) => {
-                SamplerTask::Ended("its disk is full, so no sampler can start".to_owned())
+                SamplerTask::Ended("the node's disk is full, so the sampler cannot start".to_owned())
             }
             (_, error) if Reason::of(error) == Reason::Pull => SamplerTask::Ended(format!(
-                "{} cannot be pulled; name another BusyBox as `probe_image` in pinnace's configuration",
+                "{} cannot be pulled; set `probe_image` to another BusyBox image in pinnace's configuration",
                 self.image
             )),
-            (_, error) => SamplerTask::Ended(format!("its sampler, with {}, failed: {}", self.image, clean(error))),
+            (_, error) => SamplerTask::Ended(format!("the sampler (image {}) failed: {}", self.image, clean(error))),
         })
     }
 }

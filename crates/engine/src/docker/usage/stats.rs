@@ -39,7 +39,7 @@ impl Docker {
         let answers = join_all(containers.iter().map(|id| engine.container_usage(id, query))).await;
 
         let mut measured = Vec::new();
-        let mut failure = "its engine has no counters of these containers".to_owned();
+        let mut failure = "Docker on the node has no statistics for these containers".to_owned();
         for (id, answer) in containers.iter().zip(answers) {
             match answer {
                 Ok(usage) => measured.extend(usage.map(|usage| (id.clone(), usage))),

@@ -93,11 +93,11 @@ impl SpecEditor for ImageStep {
         let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
         if why.prevents_pull() || is_ours {
             return Ok(Some(Problem::new(
-                format!("not started: {}, unlike when the plan was made", refusal.cause),
+                format!("not started: {} (this changed after the plan was made)", refusal.cause),
                 refusal.hint,
             )));
         }
-        let text = format!("its image could not be verified again: {}", refusal.cause);
+        let text = format!("the image could not be checked again: {}", refusal.cause);
         run.note(at, text);
         Ok(None)
     }
@@ -106,10 +106,12 @@ impl SpecEditor for ImageStep {
         let needed = self.parts.as_ref().and_then(|parts| parts.needed(turn.direction));
         let source = match needed {
             _ if let Some(rewrite) = &self.rewrite => {
-                let found =
-                    patiently("its tasks", || run.cluster.docker.rewrite_source(now, rewrite, turn.direction)).await?;
+                let found = patiently("the service's tasks", || {
+                    run.cluster.docker.rewrite_source(now, rewrite, turn.direction)
+                })
+                .await?;
                 Some(found.ok_or_else(|| {
-                    Problem::new("the engine's copy of the spec from before is gone", "deploy the earlier file")
+                    Problem::new("Docker no longer has the previous spec", "deploy the earlier stack file")
                 })?)
             }
             Some(copy) => Some(find_copy(&run.cluster.docker, now, copy, self.toward(turn.direction)).await?),
@@ -124,7 +126,7 @@ impl SpecEditor for ImageStep {
         {
             return Err(problem);
         }
-        let hint = "run `docker login`, or plan without sending credentials";
+        let hint = "run `docker login`, or plan without sending registry credentials";
         let auth = credentials(self, &run.cluster, &now.service, turn.direction).await;
         let auth = auth.map_err(|why| Problem::new(why, hint))?;
         Ok(Preparation { source, ..service::prepare(&run.cluster.docker, &self.service, auth).await? })
@@ -204,12 +206,12 @@ impl SpecEditor for ImageStep {
             && replaced_id.is_none()
             && !seen.revision.has_labels_from_before(rewrite)
         {
-            watch.note(run, "it keeps its new labels: the engine has no copy of the earlier ones".to_owned());
+            watch.note(run, "the new labels stay: Docker has no copy of the earlier labels".to_owned());
         }
         let had_tasks =
             direction == Direction::Forward && step.settles() && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
-            let why = "another tool set 0 replicas: it is not known whether the new image runs well";
+            let why = "another tool scaled the service to 0, so the new image was not verified";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
         }
         // A member's gate has said what it proved.
@@ -230,7 +232,7 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
     let tasks =
         seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running).count();
     if tasks == 0 {
-        return "its tasks completed".to_owned();
+        return "the tasks completed".to_owned();
     }
     let up =
         if watch.settle.is_zero() { "started".to_owned() } else { format!("stayed up for {}", span(watch.settle)) };
@@ -241,7 +243,7 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
     };
     let probe = match watch.turn.step.probe() {
         Some(probe) if proof.is_probed => format!(", probe {probe} passed"),
-        Some(_) => ", the probe decided nothing".to_owned(),
+        Some(_) => ", probe inconclusive".to_owned(),
         None => String::new(),
     };
     let ready = if proof.is_ready { format!(", `{READY_LABEL}` passed") } else { String::new() };
@@ -255,10 +257,10 @@ async fn find_copy(
     copy: &SpecCopy,
     image: &str,
 ) -> Result<SourceSpec, Problem> {
-    let hint = "deploy that revision again, or correct a variable with "
+    let hint = "deploy that revision again, or correct an environment variable with "
         + Command::Set(now.service.name.clone(), vec![Flag::EnvAdd]);
-    let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
-    patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
+    let gone = || Problem::new("not started: Docker no longer has a copy of the revision", hint);
+    patiently("the service's tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
 /// Returns why no node can run a new task: the update would only stop the old one.
@@ -296,7 +298,8 @@ async fn credentials(
         (Direction::Forward, CredentialOrigin::Operator) => {
             let image = ImageRef::parse(&step.to.image).map_err(|error| error.to_string())?;
             let header = cluster.credentials().header(&image).await.map_err(|error| error.to_string())?;
-            let none = || format!("the plan sends your credentials for {}, and this machine has none", image.host);
+            let none =
+                || format!("the plan needs your registry credentials for {}, but this machine has none", image.host);
             header.map(UpdateCredentials::Operator).ok_or_else(none)
         }
         _ => Ok(UpdateCredentials::Stored),

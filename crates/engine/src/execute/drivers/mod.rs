@@ -62,7 +62,7 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
 #[async_trait]
 impl Driver for UnknownStep {
     async fn begin<'a>(&'a self, _: &mut ChangeRun, _: Turn<'a>) -> Begun<'a> {
-        Err(LeaseLost::Stuck("only a newer pinnace knows this step".to_owned()))
+        Err(LeaseLost::Stuck("this step needs a newer version of pinnace".to_owned()))
     }
 }
 
@@ -113,10 +113,12 @@ impl ChangeRun {
             let name = &turn.step.name;
             let text = match self.record.plan.restored_release() {
                 Some(number) => format!(
-                    "release {number} no longer gives the planned spec of {name}: end this change, and plan again"
+                    "release {number} no longer matches the planned spec of {name}: end this change, and plan again"
                 ),
                 None => {
-                    format!("the journal has no values for {name}: run the same {verb} command again to continue")
+                    format!(
+                        "the journal lacks the new values for {name}: run the same {verb} command again to continue"
+                    )
                 }
             };
             self.halt(OpenQuestion::new(Question::Stopped, None, &text), OperatorCommand::Stop);

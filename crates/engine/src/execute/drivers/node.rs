@@ -30,7 +30,7 @@ type Names = BTreeMap<ServiceId, String>;
 impl Revision for NodeRevision {
     type Id = NodeId;
     const NOUN: &str = "node";
-    const OVERTAKEN_HINT: &str = "find out who changed it, then plan again";
+    const OVERTAKEN_HINT: &str = "find out who changed the node, then plan again";
 
     async fn read(docker: &Docker, id: &NodeId) -> Result<Self, DockerError> {
         docker.node_for_update(id).await
@@ -83,7 +83,7 @@ impl SpecEditor for NodeStep {
     }
 
     fn removal(&self) -> Option<Problem> {
-        self.removes().then(|| Problem::new("a removed node cannot be brought back", REJOIN))
+        self.removes().then(|| Problem::new("a removed node cannot be restored", REJOIN))
     }
 
     async fn forbids(

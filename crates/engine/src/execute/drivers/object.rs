@@ -54,9 +54,9 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
         if run.insist(|| docker.shows(name, step)).await? {
             let is_foreign =
                 !is_announced && !matches!(step, ObjectStep::RemoveService { .. } | ObjectStep::Finish { .. });
-            let hint = "rename it in the file; a network, secret or config can also be `external`";
+            let hint = "change the name in the stack file; a network, secret or config can also be `external`";
             return Ok(is_foreign
-                .then(|| WatchEnd::Failed(Problem::new("it exists, and this deploy did not create it", hint))));
+                .then(|| WatchEnd::Failed(Problem::new("already exists, but was not created by this deploy", hint))));
         }
         if attempt == 0 {
             if run.stops_for_values(turn) {
@@ -80,7 +80,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
         }
         tokio::time::sleep(RETRY).await;
     }
-    Err(LeaseLost::Stuck(format!("the engine neither accepts nor refuses the write of {name}")))
+    Err(LeaseLost::Stuck(format!("Docker has not confirmed or rejected the change to {name}")))
 }
 
 /// The watch over a service that was created, or keeps its spec.
@@ -104,7 +104,7 @@ impl Observer for UneditedService {
             && (now.image() != image || now.template != *template)
         {
             let hint = Hint::cause(&step.name);
-            return Some(WatchEnd::Failed(Problem::new("the engine rolled it back", hint)));
+            return Some(WatchEnd::Failed(Problem::new("Docker rolled the service back", hint)));
         }
         let aim = Aim { image: now.image(), scaling: None, since: self.memory.since(now.job_started) };
         let is_started = step.creates_service() || step.is_job();

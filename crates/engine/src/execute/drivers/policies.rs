@@ -57,7 +57,7 @@ impl ChangeRun {
                 obstacle = Some(if self.progress.hold(at).stands() && state == StepState::Updating {
                     Question::Held { unit: at }.worded(&self.record.plan)
                 } else {
-                    let text = format!("{name} is still held: only a rollback ends that");
+                    let text = format!("the canary of {name} is still held: only a rollback ends the hold");
                     OpenQuestion::new(Question::Stopped, None, &text)
                 });
                 continue;
@@ -66,7 +66,7 @@ impl ChangeRun {
                 || self.progress.passed.contains(&at)
                 || (has_hold && state == StepState::Superseded);
             if !is_answered && let Some(harm) = self.harm_of_restoring(at, &step).await? {
-                let text = format!("{name} still has a temporary update policy: restoring its own {harm}");
+                let text = format!("{name} still has a temporary update policy: restoring the original policy {harm}");
                 obstacle = Some(OpenQuestion::new(Question::Stopped, None, &text));
             } else {
                 self.restore_policy(&step).await?;
@@ -101,7 +101,7 @@ impl ChangeRun {
         }
         let is_last_copy =
             step.restore().is_some_and(|restore| !restore.origin_failed && now.previous_has(&restore.from.copy));
-        Ok(is_last_copy.then_some("would drop the engine's copy of the revision that ran before"))
+        Ok(is_last_copy.then_some("would drop Docker's copy of the previous revision"))
     }
 
     /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the ticket.
@@ -130,7 +130,10 @@ impl ChangeRun {
                 Err(fault) if tries < TRIES && !fault.is_final() => tokio::time::sleep(RETRY).await,
                 Err(fault) => return Err(LeaseLost::Stuck(fault.to_string())),
                 Ok(_) => {
-                    return Err(LeaseLost::Stuck(format!("{} keeps its temporary update policy", now.service.name)));
+                    return Err(LeaseLost::Stuck(format!(
+                        "the original update policy of {} could not be restored",
+                        now.service.name
+                    )));
                 }
             }
             tries += 1;

@@ -44,10 +44,7 @@ impl SpecEditor for ScaleStep {
             // The image is not among the edits, and not in the hash of the rest either.
             return service::other_image(now, name, &self.image.image);
         }
-        Some(format!(
-            "service {name} does not have {} any more",
-            counted_replicas(self.replicas(Direction::Forward).from)
-        ))
+        Some(format!("service {name} no longer has {}", counted_replicas(self.replicas(Direction::Forward).from)))
     }
 
     fn overtaken(&self, now: &ServiceRevision, _: Direction) -> String {
@@ -63,7 +60,7 @@ impl SpecEditor for ScaleStep {
     ) -> Result<Option<Problem>, LeaseLost> {
         let service = &now.service;
         if turn.direction == Direction::Forward && service.image() != self.image.image {
-            let why = format!("not started: another tool set {} since the plan was made", service.image());
+            let why = format!("not started: another tool deployed {} after the plan was made", service.image());
             return Ok(Some(Problem::new(why, "plan again, and look at what changed")));
         }
         let docker = run.cluster.docker.clone();
@@ -124,7 +121,7 @@ impl SpecEditor for ScaleStep {
             seen.tasks.iter().filter(|task| task.state == TaskState::Running && task.desired <= TaskState::Running);
         let running = running.map(|task| task.slot).collect::<BTreeSet<_>>().len() as u64;
         if matches!(end, WatchEnd::Converged) && running < to {
-            watch.note(run, format!("{running} of {to} tasks run now: scaling restarts none of the others"));
+            watch.note(run, format!("{running} of {to} tasks are running: scaling does not restart the others"));
         }
         Some(end)
     }

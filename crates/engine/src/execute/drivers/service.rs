@@ -32,7 +32,7 @@ const CONTINUED: u32 = 3;
 
 /// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
 pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
-    let tasks = patiently("its tasks", || docker.tasks_of(id)).await?;
+    let tasks = patiently("the service's tasks", || docker.tasks_of(id)).await?;
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
@@ -236,7 +236,7 @@ impl ServiceMemory {
         {
             // The line about what was checked names this time.
             watch.settle = Duration::from_secs(seen.now.saturating_sub(watch.up.since).as_secs());
-            watch.note(run, "the watch was ended early: it is not known whether its tasks stay up".to_owned());
+            watch.note(run, "stopped watching early: the tasks may still crash".to_owned());
             return Some(WatchEnd::Converged);
         }
         match verdict {
@@ -255,7 +255,7 @@ impl ServiceMemory {
             Convergence::PausedWithoutFault(cause) => self.continue_rollout(run, watch, seen, cause).await,
             Convergence::RolledBackByEngine(cause) => {
                 let cause = self.excused.crash.clone().unwrap_or(cause);
-                Some(WatchEnd::RolledBackByEngine(self.failure(cause, Some("the engine rolled it back"))))
+                Some(WatchEnd::RolledBackByEngine(self.failure(cause, Some("Docker rolled the service back"))))
             }
             Convergence::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
             Convergence::Pending(wait) => watch.waits_for(run, wait, seen.now),
@@ -272,7 +272,7 @@ impl ServiceMemory {
         Problem { why, hint }: Problem,
     ) -> Option<WatchEnd> {
         if self.continued == CONTINUED {
-            let why = format!("the engine paused the rollout {} times; {why}", CONTINUED + 1);
+            let why = format!("Docker paused the rollout {} times; {why}", CONTINUED + 1);
             return Some(WatchEnd::Failed(Problem { why, hint }));
         }
         // Like a fencing write, this one needs no announcement: it changes nothing, whenever it is carried out. A lost lease is

@@ -19,7 +19,11 @@ pub(super) struct SiteDriver;
 impl Driver for SiteDriver {
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
         let Some(sites) = run.cluster.docker.proposed_sites(&turn.step.name) else {
-            leave_unverified(run, turn, "not verified, because this command has no `--verify` for it".to_owned());
+            leave_unverified(
+                run,
+                turn,
+                "not verified, because the URL was not passed to this command with `--verify`".to_owned(),
+            );
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         };
         run.mark(turn.at, StepState::Updating, None).await?;

@@ -28,7 +28,7 @@ impl Gate for BackupGate {
             (run.cluster.docker.clone(), Duration::from_secs(self.0.timeout_seconds), run.now());
         let backup = tokio::spawn(async move { docker.back_up(&service, job, timeout).await });
 
-        run.note(turn.at, "running its backup command");
+        run.note(turn.at, "running the backup command");
         run.show_wait(turn.at, Some(GateWait::Backup), Vec::new());
         while !backup.is_finished() {
             if run.is_called_off_after(AGAIN, Direction::Forward).await? {
@@ -47,8 +47,8 @@ impl Gate for BackupGate {
         }
         run.remove_jobs().await;
         let hint =
-            format!("run the command by hand to see why; to update without it, add `--allow {}`", Code::NoBackup);
-        run.fail(turn.at, Problem::new(format!("its `{BACKUP_LABEL}` command {answer}"), hint).causing("not started"));
+            format!("run the command by hand to see why; to update without a backup, add `--allow {}`", Code::NoBackup);
+        run.fail(turn.at, Problem::new(format!("the `{BACKUP_LABEL}` command {answer}"), hint).causing("not started"));
         run.mark(turn.at, StepState::RolledBack, run.doubt).await?;
         run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         Ok(false)

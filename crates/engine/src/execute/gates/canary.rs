@@ -136,7 +136,7 @@ impl CanaryGate {
 }
 
 fn replaced(service: &Service) -> Problem {
-    ServiceRevision::overtaken(format!("another tool deployed {} during the hold, which ended it", service.image()))
+    ServiceRevision::overtaken(format!("another tool deployed {} and ended the canary hold", service.image()))
 }
 
 async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<Ruling, LeaseLost> {
@@ -164,5 +164,5 @@ async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, L
             }
         }
     };
-    Ok(Ruling::Fail(Problem::new(format!("the hold cannot be ended: {why}"), "read the message, then plan again")))
+    Ok(Ruling::Fail(Problem::new(format!("the canary hold cannot be ended: {why}"), "fix the cause, then plan again")))
 }

@@ -37,6 +37,9 @@ impl Gate for CancelGate {
         if waited < patience {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }
-        Ok(Ruling::Ask(Some(concern), format!("{lack}. After the rollback, it may give its image to the next db node")))
+        Ok(Ruling::Ask(
+            Some(concern),
+            format!("{lack}. After the rollback, that task may still deploy the new image to the next db node"),
+        ))
     }
 }

@@ -28,12 +28,15 @@ impl Gate for KeptBuildGate {
         match docker.keep_build(&step.name, image).await {
             Ok(true) => {}
             Ok(false) if docker.is_only_node_of(&step.name).await => {
-                let why = "not started: its node no longer has the build; a later one may have replaced it";
-                return Ok(Ruling::Fail(Problem::new(why, "run the command again, which takes the present build")));
+                let why = "not started: the node no longer has the planned build; a newer build may have replaced it";
+                return Ok(Ruling::Fail(Problem::new(why, "run the command again to use the current build")));
             }
-            Ok(false) => run.note(at, "its build is not kept, because this manager does not have it"),
+            Ok(false) => run.note(at, "the build is not kept for a rollback, because it is not on this manager"),
             Err(fault) => {
-                run.note(at, format!("its build is not kept, so the next one may delete it: {}", fault.why()));
+                run.note(
+                    at,
+                    format!("the build is not kept for a rollback, so the next build may delete it: {}", fault.why()),
+                );
             }
         }
         Ok(Ruling::Pass)

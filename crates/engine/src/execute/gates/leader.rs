@@ -30,7 +30,7 @@ impl Gate for LeaderGate {
             },
             Err(fault) => fault.why(),
         };
-        let lack = format!("{name} led last, and does not lead yet ({state})");
+        let lack = format!("{name} was the last primary, and is not the primary again yet ({state})");
         if waited < run.options.stuck {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }

@@ -80,7 +80,7 @@ pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: Ruling
         Ruling::Fail(Problem { why, hint })
             if run.record.plan.is_rollback() && turn.direction == Direction::Forward =>
         {
-            Ruling::Ask(None, format!("{why}; {hint}. Continue to try again, or keep to end this change"))
+            Ruling::Ask(None, format!("{why}; {hint}. Choose continue to try again, or keep to end this change"))
         }
         ruling => ruling,
     }

@@ -21,8 +21,7 @@ use crate::execute::watch::Watch;
 const FAILING: Duration = Duration::from_secs(1);
 const HELD: Duration = Duration::from_secs(10);
 
-const EXPOSED: &str =
-    "a new task fails its probe and already gets its share of the requests; a health check would keep them from it";
+const EXPOSED: &str = "a new task fails its probe but already receives requests; a health check would prevent that";
 
 /// The most old tasks that are asked for comparison.
 const CONTROLS: usize = 2;

@@ -84,7 +84,7 @@ impl Gate for PullGate {
         for (at, _) in steps {
             let count = pulls.iter().filter(|pull| pull.steps.contains(&at) && pull.state == PullState::Pulled).count();
             if count > 0 {
-                run.note(at, format!("pulled first on {count} {}, in {took}", plural(count, "node")));
+                run.note(at, format!("image pulled in advance on {count} {}, in {took}", plural(count, "node")));
             }
         }
         Ok(true)
@@ -161,12 +161,12 @@ impl NodePull {
         match docker.start_pull((name, &run.record.change), &self.image, &self.node.id, login.as_ref()).await {
             Ok(job) => self.state = PullState::Running { job, since: run.now() },
             Err(fault) if self.is_required => {
-                let why = format!("no job can pull: {}", fault.why());
+                let why = format!("cannot start a helper service to pull the image: {}", fault.why());
                 return Ok(Some(Problem::new(why, "plan without pulling first")));
             }
             Err(fault) => {
                 self.state = PullState::LeftOut;
-                run.note(self.steps[0], format!("the image is not pulled first: {}", fault.why()));
+                run.note(self.steps[0], format!("the image was not pulled in advance: {}", fault.why()));
             }
         }
         Ok(None)
@@ -196,7 +196,7 @@ impl NodePull {
                 self.state = PullState::LeftOut;
             }
             _ if run.now().saturating_sub(*since) > limit => {
-                let hint = "check that node's connection to the registry; `--stuck` allows five times its value";
+                let hint = "check that node's connection to the registry; a pull may take up to five times `--stuck`";
                 return Some(Problem::new(format!("{host} has not pulled the image in {}", span(limit)), hint));
             }
             _ => {}

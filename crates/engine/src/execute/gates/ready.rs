@@ -85,8 +85,8 @@ impl Gate for ReadyGate {
             let is_allowed = self.rule.allows_not_whole && !answer.fails();
             self.is_waived = is_allowed || self.is_cluster_down(run, turn).await?;
             if self.is_waived {
-                let why = if is_allowed { "as allowed" } else { "since no member passes yet" };
-                watch.note(run, format!("{lack}; the change goes on, {why}"));
+                let why = if is_allowed { "you allowed it" } else { "no member is ready yet" };
+                watch.note(run, format!("{lack}; the change continues, because {why}"));
                 return Ok(Ruling::Pass);
             }
         }
@@ -148,7 +148,7 @@ impl ReadyGate {
                     let at = peers.step_of(id).unwrap_or(turn.at);
                     let problem =
                         Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs(&run.name_of(at)));
-                    fail_later(run, at, problem.causing("after it had been ready")).await?;
+                    fail_later(run, at, problem.causing("became unhealthy after it was ready")).await?;
                 }
                 return Ok(Ruling::Yield);
             }
@@ -158,12 +158,12 @@ impl ReadyGate {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }
         let hint = format!("fix that first; to override this, plan again with `--allow {}`", Code::ClusterNotWhole);
-        Ok(Ruling::Fail(Problem::new(format!("the cluster is not whole: {lack}"), hint).causing("not started")))
+        Ok(Ruling::Fail(Problem::new(format!("the cluster is degraded: {lack}"), hint).causing("not started")))
     }
 
     fn on_broken_cluster(run: &mut ChangeRun, turn: Turn<'_>, lack: &str) -> Ruling {
         run.progress.answered.insert(Concern::BrokenCluster(turn.at));
-        run.note(turn.at, format!("it stops although the cluster is not whole: {lack}"));
+        run.note(turn.at, format!("stopping this member although the cluster is degraded: {lack}"));
         Ruling::Pass
     }
 

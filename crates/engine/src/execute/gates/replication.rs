@@ -94,7 +94,7 @@ impl Gate for ReplicationGate {
         let (lack, is_known) = match self.read(run).await.map(|managed| managed.lacking_subscriptions(&self.rule)) {
             Ok(None) => return Ok(Ruling::Pass),
             Ok(Some(lack)) => (lack, true),
-            Err(why) => (format!("it is not known whether the db nodes replicate: {why}"), false),
+            Err(why) => (format!("Spock replication between the db nodes cannot be checked: {why}"), false),
         };
         if waited < run.options.stuck {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
@@ -124,7 +124,7 @@ impl Gate for ReplicationGate {
             }
             Seen::Whole(_) if now < *self.whole_since.get_or_insert(now) + STEADY_REPLICATION => {
                 return Ok(Ruling::Wait(GateWait::Cluster(format!(
-                    "watching the replication for {}",
+                    "watching Spock replication for {}",
                     span(STEADY_REPLICATION)
                 ))));
             }
@@ -142,7 +142,7 @@ impl Gate for ReplicationGate {
         }
         self.is_over = true;
         if !is_known || goes_back(run, watch.turn) {
-            watch.note(run, format!("the db nodes were not seen to replicate: {lack}"));
+            watch.note(run, format!("Spock replication was not confirmed: {lack}"));
             return Ok(Ruling::Pass);
         }
         let problem = self.problem(run, &lack);

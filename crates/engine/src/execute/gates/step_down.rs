@@ -36,11 +36,11 @@ impl Gate for StepDownGate {
         let is_repair = run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
             || ask(run, (rule, READY_LABEL), own).await?.is_some_and(|all| all[0].1.fails());
         if is_repair || goes_back(run, turn) || rule.allows_not_whole {
-            run.note(turn.at, format!("{why}; it stops anyway"));
+            run.note(turn.at, format!("{why}; stopping the member anyway"));
             return Ok(Ruling::Pass);
         }
         let hint = format!(
-            "run the command by hand to see why; to stop it anyway, plan again with `--allow {}`",
+            "run the command by hand to see why; to stop the member anyway, plan again with `--allow {}`",
             Code::ClusterNotWhole
         );
         Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")))

@@ -39,7 +39,7 @@ impl Gate for TwoServersGate {
         if waited <= run.options.stuck {
             return Ok(Ruling::Wait(wait));
         }
-        let hint = "look at the container on that node: once it has stopped, plan again";
+        let hint = "check the container on that node, and plan again once it has stopped";
         Ok(Ruling::Fail(Problem::new(format!("not started: still {wait}"), hint)))
     }
 

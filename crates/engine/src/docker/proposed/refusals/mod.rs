@@ -55,10 +55,12 @@ fn of_ports(spec: &Value, networks: &Networks) -> Option<Problem> {
     }
     if spec["EndpointSpec"]["Mode"] == "dnsrr" {
         let why = "the routing mesh does not work with `endpoint_mode: dnsrr`";
-        return Some(Problem::new(why, "give its ports `mode: host`"));
+        return Some(Problem::new(why, "set `mode: host` on the service's ports"));
     }
-    let hint = "give its ports `mode: host`, or run `docker network create --driver overlay --ingress ingress`";
-    (!networks.has_ingress()).then(|| Problem::new("it publishes a port, and the swarm has no ingress network", hint))
+    let hint =
+        "set `mode: host` on the service's ports, or run `docker network create --driver overlay --ingress ingress`";
+    (!networks.has_ingress())
+        .then(|| Problem::new("the service publishes a port, but the swarm has no ingress network", hint))
 }
 
 pub(super) fn size_limit(resource: Resource) -> Option<usize> {
@@ -97,16 +99,16 @@ impl NameRule {
         let name = spec["Name"].as_str()?;
         let is_letter = |letter: char| letter.is_ascii_alphanumeric();
         let why = if name.len() > longest {
-            format!("its name has {} characters, and the engine takes {longest}", name.len())
+            format!("the name has {} characters, but Docker allows at most {longest}", name.len())
         } else if name.starts_with(is_letter)
             && name.ends_with(is_letter)
             && name.chars().all(|c| is_letter(c) || signs.contains(c))
         {
             return None;
         } else {
-            format!("its name may only have letters and digits, with one of `{signs}` between them")
+            format!("the name may only contain letters and digits, with one of `{signs}` between them")
         };
-        Some(Problem::new(why, "rename it in the file"))
+        Some(Problem::new(why, "change the name in the stack file"))
     }
 }
 

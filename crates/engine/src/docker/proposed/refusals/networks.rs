@@ -53,11 +53,11 @@ impl Networks {
         let network = self.0.iter().rfind(|network| network["Id"] == target || network["Name"] == target)?;
         let name = network["Name"].as_str()?;
         if network["Ingress"] == true {
-            let why = format!("`networks` has the ingress network {name}, which a service cannot join");
+            let why = format!("`networks` lists the ingress network {name}, which a service cannot join");
             return Some(Problem::new(why, "remove the network; a port under `ports` uses it automatically"));
         }
         (network["Scope"] == "local" && !PREDEFINED.contains(&name)).then(|| {
-            let why = format!("`networks` has {name}, which is local to one node");
+            let why = format!("`networks` lists {name}, which is local to one node");
             Problem::new(why, "use a network with `driver: overlay`; if a local one has the same name, remove it first")
         })
     }

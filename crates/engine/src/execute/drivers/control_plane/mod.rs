@@ -57,7 +57,8 @@ async fn forward(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseL
     run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Check, direction: Direction::Forward });
     let has_failure = !run.steps_in(|state| state != StepState::Done && !state.is_open()).is_empty();
     if has_failure && run.state_of(first) == StepState::Untouched {
-        let problem = Problem::new("its request builds on one that has failed", "plan again").causing("not started");
+        let problem =
+            Problem::new("this update depends on an earlier one that failed", "plan again").causing("not started");
         return refuse(run, &places, &problem).await;
     }
     if run.stops_for_others(first, &step).await? {
@@ -120,7 +121,12 @@ async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Res
             run.fail(*at, Problem::new(format!("it was updated together with {}, which failed", failed.name), hint));
             run.mark(*at, StepState::Failed, None).await?;
         } else {
-            refuse(run, &[*at], &Problem::new("not started: the task ended before its turn", hint)).await?;
+            refuse(
+                run,
+                &[*at],
+                &Problem::new("not started: the control plane's task ended before it reached this service", hint),
+            )
+            .await?;
         }
     }
     Ok(())
@@ -150,7 +156,7 @@ async fn cancel(request: &Delegation, run: &mut ChangeRun, at: usize) -> Result<
                 continue;
             }
             Ok(true) if run.now() < began + LOOK => return Ok(()),
-            Ok(true) => "the control plane's task is cancelled".to_owned(),
+            Ok(true) => "the control plane's task was cancelled".to_owned(),
             Ok(false) => "the control plane's task is still being cancelled".to_owned(),
             Err(why) => format!("the control plane's task may still be running: {why}"),
         };

@@ -72,7 +72,7 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
             return Ok(RequestEnd::Ended(StepState::Superseded, problem));
         }
         if posts == POSTS {
-            return Err(LeaseLost::Stuck("the control plane neither accepts nor refuses the update".to_owned()));
+            return Err(LeaseLost::Stuck("the control plane has not confirmed or rejected the update".to_owned()));
         }
         if !is_announced {
             run.mark_all(places, StepState::Updating).await?;

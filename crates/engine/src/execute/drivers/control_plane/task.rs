@@ -85,7 +85,7 @@ impl Task<'_> {
             // Each instance has that line.
             let leads = run.record.plan.steps[self.current].member_rule().is_some_and(|rule| rule.switches_over);
             if leads && message.starts_with("updating resource swarm.switchover::") {
-                run.note(self.current, "the control plane switches the primary over");
+                run.note(self.current, "the control plane is performing a switchover");
             }
         }
         self.after = log["last_entry_id"].as_str().map(str::to_owned).or(self.after.take());
@@ -139,12 +139,15 @@ impl ServiceWatch<'_> {
                 return Ok(true);
             }
             let hint = self.name_planned_image(run, service);
-            return Err(Problem::new(format!("the control plane's task completed, and the service has {image}"), hint));
+            return Err(Problem::new(
+                format!("the control plane's task completed, but the service's image is {image}"),
+                hint,
+            ));
         }
         if is_planned {
-            run.note(at, "the control plane restarts it");
+            run.note(at, "the control plane is restarting the service");
         } else if service.image() == without_digest(&self.image.to.image) && self.request.allows(service) {
-            run.note(at, "the control plane restarts it");
+            run.note(at, "the control plane is restarting the service");
             self.image.to = SpecImage::new(service.image());
         } else if self.request.allows(service) {
             let why = format!(
@@ -154,9 +157,9 @@ impl ServiceWatch<'_> {
             );
             return Err(Problem::new(why, self.name_planned_image(run, service)));
         } else {
-            let hint = "its next task may do that again: the control plane repeats what has failed";
+            let hint = "the control plane retries failed work, so its next task may deploy that image again";
             return Err(Problem::new(
-                format!("the control plane deployed {image}, which the new spec does not name"),
+                format!("the control plane deployed {image}, which is not in the new spec"),
                 hint,
             ));
         }
@@ -196,7 +199,7 @@ impl ServiceWatch<'_> {
             self.memory = Some(self.image.begin_watch(run, watch, self.known.take()));
         } else if service.image() != self.image.to.image {
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(format!(
-                "it has {} now",
+                "the service's image is now {}",
                 clean(service.image())
             ))));
         }

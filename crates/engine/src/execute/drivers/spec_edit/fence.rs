@@ -46,18 +46,20 @@ pub(super) async fn fence<K: SpecEditor>(
             let flag = if turn.direction == Direction::Back { Flag::RollBack } else { Flag::Continue };
             let finish = Command::Resume(run.record.plan.change_name(), vec![flag]);
             let name = &turn.step.name;
-            return Err(LeaseLost::Stuck(format!("{name} {why}, so only {finish} can end its interrupted update")));
+            return Err(LeaseLost::Stuck(format!("{name} {why}; use {finish} to end the interrupted update")));
         }
         if !run.is_acknowledged && drops_last_copy(run, turn).await {
             let (name, change) = (&turn.step.name, run.record.plan.change_name());
             return Err(LeaseLost::Stuck(format!(
-                "ruling out the update of {name} would drop the engine's last copy of the revision that worked: \
-                 {} restores it, and `--ack` gives it up",
+                "cancelling the update of {name} would drop Docker's last copy of the working revision: \
+                 restore that revision with {}, or discard it with `--ack`",
                 Command::Resume(change.clone(), vec![Flag::Continue])
             )));
         }
         if tries > TRIES {
-            return Err(LeaseLost::Stuck("no write was answered: an earlier update may still take effect".into()));
+            return Err(LeaseLost::Stuck(
+                "Docker did not confirm any write, so an earlier update may still take effect".into(),
+            ));
         }
         tries += 1;
         let is_held = matches!(revision.object(), EditedObject::Service(service) if service.is_held());
@@ -111,12 +113,12 @@ fn rollout(object: EditedObject<'_>) -> Option<&UpdateState> {
 async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&'static str> {
     let EditedObject::Service(service) = object else { return None };
     if service.mode.is_job() {
-        return Some("is a job: an update would run it again");
+        return Some("is a job, and any update would run it again");
     }
     if !service.is_rollout_paused() {
         return None;
     }
     let tasks = docker.tasks_of(&service.id).await;
     let is_over = tasks.is_ok_and(|tasks| Timeline::of_tasks(service, &tasks).is_paused_by_its_end());
-    (!is_over).then_some("has a paused rollout: an update would resume it")
+    (!is_over).then_some("has a paused rollout, and any update would resume it")
 }

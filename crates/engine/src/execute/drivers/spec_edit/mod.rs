@@ -230,7 +230,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         }
         // Once our update is in the spec, edits by others to other parts are accepted, and kept on rollback too.
         if is_forward && !revision.has_planned_rest(step) {
-            return superseded("another tool edited other parts of it since the plan was made".to_owned());
+            return superseded("another tool edited other parts of the spec after the plan was made".to_owned());
         }
         let is_first = ready.is_none();
         if is_forward && is_first && (run.stops_for_values(turn) || run.stops_for_others(at, step).await?) {
@@ -248,7 +248,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         }
         if tries >= TRIES {
             // The POST may still be carried out: the ticket keeps naming it, and a later owner fences it first.
-            return Err(LeaseLost::Stuck("the engine neither accepts nor refuses the update".into()));
+            return Err(LeaseLost::Stuck("Docker has not confirmed or rejected the update".into()));
         }
         if let Some(problem) = kind.forbids(run, turn, &revision).await? {
             return Ok(UpdateResult::refused(problem));
@@ -269,7 +269,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
                 continue;
             }
             if fault.is_final() {
-                let hint = "read the message: the engine refused the update; nothing was changed";
+                let hint = "Docker refused the update, so nothing was changed; fix the cause, then plan again";
                 return Ok(UpdateResult::refused(Problem::new(fault.to_string(), hint)));
             }
             // The POST may still be carried out: the step does not end until the result is known.
@@ -316,7 +316,7 @@ async fn post(
     if let Ok(posted) = tokio::time::timeout(SLOW, &mut posting).await {
         return Ok(posted);
     }
-    run.trouble("the manager has not answered the update yet; waiting for it");
+    run.trouble("the manager has not confirmed the update yet; still waiting");
     let posted = tokio::select! {
         biased;
         posted = &mut posting => posted,
@@ -338,11 +338,11 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
         Some(now) if has_target(&run.record.plan, &run.progress, turn.at, now.object()) => return Ok(()),
         Some(now) if now.object().engine_went_back() => (
             StepState::RolledBack,
-            Problem::new("the engine rolled it back", "look at the errors of its tasks, then plan again"),
+            Problem::new("Docker rolled the service back", "check the errors of the service's tasks, then plan again"),
         ),
         Some(now) => (StepState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
     };
-    run.fail(turn.at, Problem { why: format!("after its update, {}", problem.why), ..problem });
+    run.fail(turn.at, Problem { why: format!("after the update, {}", problem.why), ..problem });
     // The ticket keeps naming the POST in doubt.
     run.mark(turn.at, state, run.doubt).await
 }

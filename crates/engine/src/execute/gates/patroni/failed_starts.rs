@@ -26,7 +26,7 @@ impl FailedStarts {
         let found = run.read_output(&task.id).await;
         self.next_read = Some(run.now() + NEXT_READ);
         let failed = Some(found?.starts).filter(|starts| starts.keeps_failing())?.failed();
-        let why = format!("PostgreSQL does not run: {failed} attempts to start it have failed");
+        let why = format!("PostgreSQL is not running: {failed} attempts to start it have failed");
         Some(Problem::new(why, Hint::server_logs(&run.name_of(at))))
     }
 }

@@ -110,7 +110,7 @@ impl PatroniGate {
             (member.is_delayed, member.has_failed) =
                 (is_noted(Concern::DelayedReplica), is_noted(Concern::FailingPrimary));
         }
-        let citus = cluster.is_citus.then(|| "it seems to be a Citus cluster, which is not supported".to_owned());
+        let citus = cluster.is_citus.then(|| "this seems to be a Citus cluster, which is not supported".to_owned());
         Ok(survey.silence.or(citus).map_or(Ok((cluster, survey.source)), Err))
     }
 
@@ -125,11 +125,14 @@ impl PatroniGate {
         if turn.step.replicas().is_none() || self.peers(run).situation(run, turn).passed.is_empty() {
             return Ok(Ruling::Pass);
         }
-        let lack = "the member that led last does not lead yet";
+        let lack = "the last primary has not become the primary again yet";
         Ok(match self.survey(run, turn.at).await? {
             Ok((cluster, _)) if cluster.primary().is_some() => Ruling::Pass,
             _ if waited < run.options.stuck => Ruling::Wait(GateWait::Cluster(lack.to_owned())),
-            _ => Ruling::Fail(Problem::new(format!("not started: {lack}"), "start it once that one leads")),
+            _ => Ruling::Fail(Problem::new(
+                format!("not started: {lack}"),
+                "start this member once the cluster has a primary",
+            )),
         })
     }
 
@@ -216,24 +219,29 @@ impl PatroniGate {
             Ok(cluster) => match cluster.way(&self.rule, &now) {
                 Way::Clear(_) | Way::First(_) | Way::SwitchOver { .. } if is_delegated => return Ok(Ruling::Pass),
                 Way::Clear(_) if is_rejoining && waited < run.options.stuck => {
-                    return Ok(Ruling::Wait(GateWait::Cluster("it has not rejoined as a replica yet".to_owned())));
+                    return Ok(Ruling::Wait(GateWait::Cluster(
+                        "the member has not rejoined as a replica yet".to_owned(),
+                    )));
                 }
                 Way::Clear(_) if !now.is_drain && self.may_be_delayed(run, &cluster) => {
                     return Ok(Ruling::Wait(GateWait::Cluster(
-                        "it has not replayed all that it has received".to_owned(),
+                        "the member has not replayed all received WAL yet".to_owned(),
                     )));
                 }
                 Way::Clear(cost) => {
                     run.progress.answered.remove(&Concern::FailingPrimary(self.rule.service.clone()));
                     if is_rejoining {
-                        run.note(turn.at, "it did not rejoin as a replica in time, and is stopped anyway".to_owned());
+                        run.note(
+                            turn.at,
+                            "the member did not rejoin as a replica in time; stopping it anyway".to_owned(),
+                        );
                     }
                     if let Some(cost) = cost {
                         run.note(turn.at, cost.to_owned());
                     } else if now.has_switched
                         && let Some(primary) = cluster.primary()
                     {
-                        run.note(turn.at, format!("the primary is {} now", primary.title));
+                        run.note(turn.at, format!("{} is now the primary", primary.title));
                     }
                     return Ok(Ruling::Pass);
                 }
@@ -271,7 +279,7 @@ impl PatroniGate {
                             if let (StepState::Done, MemberCheck::Waits(lack)) =
                                 (run.state_of(at), cluster.gate(&service, Some(0)))
                             {
-                                fail_later(run, at, lack.causing("after it had been ready")).await?;
+                                fail_later(run, at, lack.causing("became unhealthy after it was ready")).await?;
                                 return Ok(Ruling::Yield);
                             }
                         }
@@ -290,20 +298,25 @@ impl PatroniGate {
 
     fn not_switched(&self, run: &ChangeRun, turn: Turn<'_>, answer: Option<Switchover>) -> Problem {
         let Switchover { status, text } =
-            answer.unwrap_or(Switchover { status: 0, text: "the primary is the same".to_owned() });
+            answer.unwrap_or(Switchover { status: 0, text: "the primary did not change".to_owned() });
         let hint: Hint = match status {
-            412 | 503 => "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".into(),
+            412 | 503 => {
+                "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".into()
+            }
             // There, Patroni refuses `patronictl`.
             _ if self.rule.db_node().is_some() && goes_back(run, turn) => {
                 Command::rollback(&run.record.plan.group.to_string()) + " tries again"
             }
-            _ if self.rule.db_node().is_some() => "plan again with " + Flag::ViaControlPlane + ", which switches over by itself",
+            _ if self.rule.db_node().is_some() => {
+                "plan again with " + Flag::ViaControlPlane + ", which does the switchover"
+            }
             401 => format!(
-                "name the secret with the REST password in the label `{PATRONI_LABEL}` (`secret=NAME,user=NAME`), and plan again"
+                "set the label `{PATRONI_LABEL}` to `secret=NAME,user=NAME`, with the secret that \
+                 contains Patroni's REST password, and plan again"
             )
             .into(),
             _ => "switch over with `patronictl switchover`, and plan again".into(),
         };
-        Problem::new(format!("no switchover, so the primary was not touched: {text}"), hint)
+        Problem::new(format!("the switchover failed, so the primary was not touched: {text}"), hint)
     }
 }

@@ -104,9 +104,9 @@ impl PatroniGate {
             return Ok(Some(Ruling::Wait(GateWait::Cluster(format!("{}; switching back", problem.why)))));
         }
         let note = if leads_again {
-            "it is the primary again, and keeps its build"
+            "this member is the primary again, and keeps its current image"
         } else {
-            "no switchover back to it succeeded"
+            "the switchover back to this member failed"
         };
         run.note(turn.at, note.to_owned());
         Ok(Some(match self.peers(run).step_of(service).filter(|at| run.state_of(*at) == StepState::Failed) {
@@ -138,7 +138,7 @@ impl PatroniGate {
         fail_later(run, first, problem.clone()).await?;
         for (at, _) in peers.0 {
             if run.state_of(at) == StepState::Done && build(at) == build(first) {
-                let why = format!("it has the build with which {member} failed as the primary");
+                let why = format!("runs the same image that failed on {member} as the primary");
                 fail_later(run, at, Problem::new(why, format!("look at the logs of {member}"))).await?;
             }
         }

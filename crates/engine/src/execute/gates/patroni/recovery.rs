@@ -6,7 +6,7 @@ use pinnace_core::change::Concern;
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::TaskState;
-use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster};
+use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster, Source};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
@@ -104,11 +104,11 @@ impl PatroniGate {
         let is_waived = self.rule.is_blind || run.progress.answered.contains(&Concern::WithoutPatroni(watch.turn.at));
         match self.survey(run, watch.turn.at).await? {
             Err(_) if is_waived => {
-                watch.note(run, "its replication was not checked: Patroni cannot be reached".to_owned());
+                watch.note(run, "streaming replication was not checked: Patroni cannot be reached".to_owned());
                 return Ok(Some(Ruling::Pass));
             }
             Err(why) => {
-                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows what it says";
+                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows Patroni's output";
                 self.recovery.lack = Problem::new(format!("Patroni cannot be reached: {why}"), hint);
             }
             Ok((cluster, source)) => {
@@ -119,8 +119,14 @@ impl PatroniGate {
                         watch.settle = Duration::ZERO;
                         // A terminal shows the failure only after this.
                         let is_back = watch.turn.direction == Direction::Back;
-                        let proof = if is_back { "works again after its rollback" } else { proof };
-                        watch.note(run, format!("{proof} (asked by {})", source.label()));
+                        let proof = if is_back { "was rolled back, and works again" } else { proof };
+                        let route = match source {
+                            Source::Port => "Patroni's port",
+                            Source::Exec => "docker exec",
+                            Source::Job => "a helper service",
+                            Source::Log => "the logs",
+                        };
+                        watch.note(run, format!("{proof} (checked through {route})"));
                         return Ok(Some(Ruling::Pass));
                     }
                 }
@@ -167,12 +173,17 @@ impl PatroniGate {
         let now = self.peers(run).situation(run, watch.turn);
         if now.goes_back && now.waiting.contains(service) {
             watch.settle = Duration::ZERO;
-            watch.note(run, format!("its replication was not checked: the primary {name} fails, and goes back next"));
+            watch.note(
+                run,
+                format!(
+                    "streaming replication was not checked: the primary {name} is failing, and is rolled back next"
+                ),
+            );
             return Ok(Some(Ruling::Pass));
         }
         if !now.goes_back && now.passed.contains(service) {
-            let problem = self.take_build_out(run, (service, name), "it takes no writes").await?;
-            return Ok(Some(Ruling::Fail(problem.causing("it cannot replicate"))));
+            let problem = self.take_build_out(run, (service, name), "it accepts no writes").await?;
+            return Ok(Some(Ruling::Fail(problem.causing("cannot replicate"))));
         }
         Ok(None)
     }
