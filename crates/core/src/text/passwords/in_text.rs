@@ -27,6 +27,9 @@ const NO_VALUE: [&str; 14] = [
     "empty",
     "unset",
 ];
+/// Words with which an error says why a secret was not accepted: `invalid password: expired`.
+const REASONS: [&str; 9] =
+    ["expired", "invalid", "revoked", "malformed", "incorrect", "denied", "forbidden", "unauthorized", "timeout"];
 /// The ends of the names of variables that only say something about a secret.
 const ABOUT_SECRET: &str =
     "file|path|dir|url|uri|host|port|user|username|name|id|type|method|mode|ttl|length|header|prefix|enabled";
@@ -128,6 +131,17 @@ pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
+/// Returns whether the value in `name: value` is the reason for an error, or the name of a missing secret.
+/// `before` is the line up to that name.
+fn is_point_of_error(before: &str, name: &str, value: &str) -> bool {
+    let (value, before) = (value.trim_end_matches(['.', ':']), before.to_lowercase());
+    let is_exception = NOUNS.contains(&name)
+        && value.bytes().all(|byte| byte.is_ascii_alphabetic())
+        && (value.ends_with("Error") || value.ends_with("Exception"));
+    let is_missing = name == "secret" && (before.ends_with("missing ") || before.ends_with("no such "));
+    REASONS.contains(&&*value.to_lowercase()) || is_exception || (is_missing && is_plain(value))
+}
+
 /// Finds the passwords, tokens and keys in a line.
 pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
     let Some(patterns) = PATTERNS.as_ref() else { return std::iter::once(0..line.len()).collect() };
@@ -144,6 +158,10 @@ pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
         };
         let (name, joint) = (found[1].to_lowercase(), &found[2]);
         let is_field = joint.contains(['=', '"', '\'']);
+        let before = &line[..found.get(1).map_or(0, |name| name.start())];
+        if !is_field && is_point_of_error(before, &name, value.as_str()) {
+            continue;
+        }
         let ends_there = !line[value.end()..].starts_with(' ');
         let has_scheme = name.ends_with("authorization") && value.as_str().contains(' ');
         if is_field || has_scheme || !is_plain(value.as_str()) || (ends_there && !NOUNS.contains(&&*name)) {
