@@ -121,9 +121,9 @@ fn data_left(world: &World, service: &Service) -> Option<Concern> {
     let exposure = Exposure::of(world, service);
     let moved = exposure.move_from_data()?;
     let from = moved.from;
-    let when = if exposure.choices().contains(from) { String::new() } else { format!("once {from} takes tasks, ") };
+    let when = if exposure.choices().contains(from) { String::new() } else { format!("once {from} accepts tasks, ") };
     let next = step(
-        format!("{when}move {} back to its data", service.name),
+        format!("{when}move {} back to the node with its data", service.name),
         Command::Set(service.name.clone(), vec![Flag::ConstraintAdd(format!("node.hostname=={from}"))]),
     );
     Some(Concern::new(ConcernKind::DataLeft, &describe_move(exposure, &moved), next))
@@ -144,7 +144,10 @@ fn off_spec(world: &World, service: &Service) -> Option<Concern> {
     alike.min_by_key(|other| !had_it(other)).filter(|first| first.id == service.id)?;
     let has_failed = evidence(world, service, pin).has_failed() || (had_it(service) && service.rollback().is_some());
     let which = if has_failed { ", which was rolled back" } else { "" };
-    let text = format!("differs from the control plane's spec: its next task deploys {}{which}", short(pin));
+    let text = format!(
+        "differs from the control plane's spec, so the control plane's next task will deploy {}{which}",
+        short(pin)
+    );
     let next = if managed.is_down_from(&member_of(service)) {
         advice(format!("leave the spec as it is while replication from {} is down", member_of(service)))
     } else {
@@ -158,7 +161,7 @@ fn held_back(world: &World, service: &Service) -> Option<Concern> {
     let db_node = is_postgres(service).then(|| member_of(service))?;
     let layout = &world.managed(&GroupKey::of(service)).filter(|managed| managed.activity().is_none())?.layout;
     let (own, shared) = (layout.holding_version(&db_node)?, &layout.postgres_version);
-    let text = format!("stays on {own} while its database has {shared}: {db_node} has its own `postgres_version`");
+    let text = format!("stays on {own} although the database is on {shared}: {db_node} has its own `postgres_version`");
     let next = advice(format!("set `postgres_version` of {db_node} to {shared} in the database spec"));
     Some(Concern::new(ConcernKind::HeldBack, &text, next))
 }

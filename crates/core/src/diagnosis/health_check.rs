@@ -49,7 +49,8 @@ fn engine_of(world: &World, task: &Task, node_host: &str) -> Option<String> {
 impl Checkup {
     /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
     pub fn lines(&self, world: &World, task: &Task, node_host: &str) -> Vec<(&'static str, String)> {
-        let command = self.command.clone().or_else(|| task.was_unhealthy().then(|| "that of its image".to_owned()));
+        let command =
+            self.command.clone().or_else(|| task.was_unhealthy().then(|| "the image's own health check".to_owned()));
         let Some(command) = command else { return Vec::new() };
         let last = match (&self.last, &task.container) {
             (Ok(last), _) => last.clone(),
@@ -58,9 +59,12 @@ impl Checkup {
                     && let Some(host) = engine_of(world, task, node_host) =>
             {
                 let docker = format!("docker -H {}", quoted(&host));
-                format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
+                format!(
+                    "only available on the task's node: {docker} inspect -f '{{{{json .State.Health}}}}' {}",
+                    quoted(id)
+                )
             }
-            (Err(why), _) => format!("not known: {why}"),
+            (Err(why), _) => format!("unknown: {why}"),
         };
         vec![("check", command), ("output", last)]
     }

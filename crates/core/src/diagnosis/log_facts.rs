@@ -23,10 +23,10 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     // The log from before a deploy of last month says little.
     let is_news = |deployed| error.oldest.since(deployed) < NEW_REVISION && last_deploy(world, service).is_some();
     let before = error.past.filter(|past| is_news(past.deployed)).map(|past| match past.before {
-        PreviousLog::Gone => "No log from before the deploy is left.".to_owned(),
+        PreviousLog::Gone => "The log from before the deploy is gone.".to_owned(),
         PreviousLog::Unreadable => "The log from before the deploy could not be read.".to_owned(),
         PreviousLog::Read(Stretch { requests: Some(then), .. }) if now.is_some() => {
-            format!("Before the deploy: {} of {}.", then.failed, then.all)
+            format!("Before the deploy, {} of {} failed.", then.failed, then.all)
         }
         PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
             format!("Before the deploy, the error did not occur in {}.", span(duration))
@@ -42,7 +42,7 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
 pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
     let Some(log) = world.running_log(&service.id) else { return Vec::from_iter(describe_unread(world, service)) };
     let lesser = log.errors.first().filter(|error| error.goes_on()).and_then(describe_lesser);
-    let stopped = stopped_work(world, service).map(|stopped| format!("it {}", describe_stopped(stopped)));
+    let stopped = stopped_work(world, service).map(|stopped| format!("the service {}", describe_stopped(stopped)));
     let facts = [stopped, describe_recovery(world, service), lesser, describe_requests(world, service)];
     facts.into_iter().chain([describe_unread(world, service)]).flatten().collect()
 }
@@ -57,14 +57,14 @@ pub(super) fn describe_unread(world: &World, service: &Service) -> Option<String
 pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(service).filter(|stopped| stopped.quiet > SLACK)?;
     let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
-    Some(format!("{lead}no error for {}; before, {}", span(stopped.quiet), stopped.error.describe_rate()))
+    Some(format!("{lead}no error for {}; previously {}", span(stopped.quiet), stopped.error.describe_rate()))
 }
 
 /// Quotes an error that does not mark its service, and says why not.
 pub(super) fn describe_lesser(error: &LoggedError) -> Option<String> {
     let what = match error.weight {
         Weight::Firm | Weight::Undecided => return None,
-        Weight::Background => "an old error, in a small and steady share",
+        Weight::Background => "a long-standing error at a low, steady rate",
         Weight::Seldom => "a rare error",
         Weight::AmongRequests => "an error",
         Weight::Warning => "a warning",
@@ -107,7 +107,7 @@ pub(super) fn why_failures_pass(log: &RunningLog) -> Option<&'static str> {
         _ if !error.recurs() => Some(TOO_FEW),
         _ if !error.goes_on() => Some("these failures have stopped"),
         Weight::Firm | Weight::Undecided => None,
-        Weight::Background => Some("an old, small and steady share"),
+        Weight::Background => Some("a long-standing, low and steady rate"),
         Weight::Seldom | Weight::AmongRequests | Weight::Warning => Some(TOO_FEW),
     }
 }
@@ -123,9 +123,10 @@ pub(crate) fn stopped_work<'a>(world: &'a World, service: &Service) -> Option<&'
 pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
     clean(&match stopped {
         StoppedWork::Refused { request, count, served, is_since_deploy, .. } => {
-            let before = if *is_since_deploy { "before its deploy" } else { "before" };
+            let before = if *is_since_deploy { "before the deploy" } else { "before" };
             format!(
-                "refuses requests that it used to serve: {request}, {count} times in a row; {before}, {served} were served"
+                "refuses requests that it used to serve: {request}, {count} times in a row ({served} were \
+                     served {before})"
             )
         }
         StoppedWork::Silent { silence, interval, is_since_deploy, has_probes } => {
@@ -138,7 +139,7 @@ pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
             if *is_since_deploy {
                 format!("has logged {nothing} since it started; before the deploy, {rate}")
             } else {
-                format!("has logged {nothing} for {}; before, {rate}", span(*silence))
+                format!("has logged {nothing} for {}; previously {rate}", span(*silence))
             }
         }
     })

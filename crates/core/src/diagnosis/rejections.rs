@@ -58,7 +58,7 @@ pub(crate) fn remedy(facts: &Facts, service: &Service, rejections: &Rejections<'
             None => step(format!("run {}, then send the service your credentials", Command::Login(registry)), send),
         },
         Lack::Image if facts.is_gone(image) => advice(format!("push the image to {registry}, or load it on {hosts}")),
-        Lack::Image => advice(format!("make sure that `docker pull` gets the image on {hosts}")),
+        Lack::Image => advice(format!("make sure that `docker pull` can pull the image on {hosts}")),
         Lack::Platform => advice(format!("build the image for the platform of {hosts} too, or add a constraint")),
         Lack::BindSource(path) => advice(format!("mount or restore {path} on {hosts}, or add a constraint")),
         Lack::Volume | Lack::LogDriver => advice(format!("fix this error on {hosts}: {}", first.task.error)),
@@ -100,10 +100,7 @@ pub(super) fn diagnose(world: &World, facts: &Facts, service: &Service) -> Optio
     };
     let running: Vec<&Task> = world.running_tasks(&service.id).collect();
     Some(Diagnosis {
-        symptom: clean(&format!(
-            "its tasks run only on {}, because other nodes rejected them",
-            world.host_names(&running)
-        )),
+        symptom: clean(&format!("tasks run only on {}, because other nodes rejected them", world.host_names(&running))),
         suspects: vec![suspect],
         next: remedy(facts, service, &rejections),
         ..Diagnosis::default()

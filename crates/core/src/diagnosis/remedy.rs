@@ -47,7 +47,7 @@ impl Remedy {
             Self::RollBack(id) => rollback(world, world.services.get(id)?, subject),
             Self::RollBackGroup(group) => {
                 let is_cluster = world.members(group).any(|member| world.has_troubled_peer(member));
-                let text = if is_cluster { "roll the database cluster back" } else { "roll them back" };
+                let text = if is_cluster { "roll back the database cluster" } else { "roll back these services" };
                 step(text, Command::rollback(&group.to_string()))
             }
             Self::Start(id, replicas) => {
@@ -72,9 +72,9 @@ fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
     let needs_flag = looks_healthy && last_deploy(world, service).is_some_and(|deploy| !deploy.edits.is_empty());
     let command = Command::Rollback(service.name.clone(), Vec::from_iter(needs_flag.then_some(Flag::LastDeploy)));
     if service.id == subject.id && !looks_healthy {
-        step("roll it back", command)
+        step("roll back the service", command)
     } else {
-        step(format!("roll {} back", service.name), command)
+        step(format!("roll back {}", service.name), command)
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) fn double_memory(service: &Service, limit: u64) -> NextStep {
 }
 
 pub(super) fn free_space(nodes: &str) -> NextStep {
-    advice(format!("free space on {nodes}; `docker system df` there shows what uses it"))
+    advice(format!("free up disk space on {nodes}; run `docker system df` there to see what uses it"))
 }
 
 mod as_line {

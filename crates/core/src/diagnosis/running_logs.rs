@@ -170,7 +170,7 @@ pub fn unread<'a>(world: &World, services: impl IntoIterator<Item = &'a Service>
 }
 
 pub fn describe_unread(names: &[String]) -> Option<String> {
-    (!names.is_empty()).then(|| format!("not checked for logged errors: {}", join_names(names, 3)))
+    (!names.is_empty()).then(|| format!("not checked for errors in the log: {}", join_names(names, 3)))
 }
 
 /// Returns the query for the logs of a service, if none were read, the last reading calls for more, or a console's is old.

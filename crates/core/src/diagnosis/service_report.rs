@@ -87,7 +87,7 @@ fn choose_remedy(
     if matches!(world.state(&service.id), HealthState::Held | HealthState::HeldLong)
         && let Some(open) = world.history(&GroupKey::of(service)).unfinished()
     {
-        return Some(step("continue or roll back its canary", Command::Resume(open.ticket.name(), Vec::new())).into());
+        return Some(step("continue or roll back the canary", Command::Resume(open.ticket.name(), Vec::new())).into());
     }
     if crashes.as_ref().is_some_and(|remedy| !remedy.only_reads_log()) {
         return crashes;

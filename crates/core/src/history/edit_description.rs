@@ -110,7 +110,7 @@ pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
         return format!("{} → {}", counted_replicas(before), counted_replicas(after));
     }
     if edit.path == FORCE {
-        return "new tasks ordered".to_owned();
+        return "forced restart".to_owned();
     }
     let part = field_word(&edit.path);
     match edit.names.as_slice() {
@@ -144,7 +144,7 @@ mod tests {
         let env = "/TaskTemplate/ContainerSpec/Env";
         for (edits, word, said) in [
             (vec![replicas(3, 0)], "scaled", "3 replicas → 0 replicas"),
-            (vec![part(FORCE, &[])], "restarted", "new tasks ordered"),
+            (vec![part(FORCE, &[])], "restarted", "forced restart"),
             (vec![part(env, &["A", "B"])], "edited", "environment (A, B)"),
             (vec![part(env, &["A", "B", "C", "D", "E"])], "edited", "environment (A, B, C, and 2 more)"),
             (vec![part("/Labels", &["a"]), replicas(1, 2)], "edited", "1 replica → 2 replicas; labels (a)"),

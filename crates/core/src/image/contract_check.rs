@@ -43,7 +43,7 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
     let mut found = Vec::new();
     let tag = image.tag.as_deref().or_else(|| image.digest.is_none().then_some("latest"));
     if !contract.tags.is_empty() {
-        let hint = format!("push it under a tag like {}", either(&contract.tags));
+        let hint = format!("push the image with a tag like {}", either(&contract.tags));
         match tag {
             Some(tag) if contract.tags.iter().any(|glob| glob.matches(tag)) => {}
             Some(tag) => {
@@ -56,7 +56,7 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
         && image.digest.is_none()
         && let Some(verdict) = tag.map(constancy).filter(|verdict| verdict.floats())
     {
-        let message = format!("the tag `{}` may move: {}", tag.unwrap_or_default(), verdict.why());
+        let message = format!("the tag `{}` may get a new digest: {}", tag.unwrap_or_default(), verdict.why());
         let hint = "use a tag with a full version, a date or a commit, or add the digest";
         found.push(breach("immutable", message, hint));
     }
@@ -66,8 +66,10 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
     let made_for: Vec<&Platform> = listed.chain(sides.iter().filter_map(|side| side.about.platform.as_ref())).collect();
     let all: Vec<String> = contract.platforms.iter().map(ToString::to_string).collect();
     let missing = contract.platforms.iter().filter(|platform| !made_for.contains(platform));
-    let hint = format!("build it with `docker buildx build --platform {}`", all.join(","));
-    found.extend(missing.map(|platform| breach("platform", format!("it is not built for {platform}"), hint.clone())));
+    let hint = format!("build the image with `docker buildx build --platform {}`", all.join(","));
+    found.extend(
+        missing.map(|platform| breach("platform", format!("the image is not built for {platform}"), hint.clone())),
+    );
 
     // The platforms that break each rule, in the order of the sides.
     let mut broken: BTreeMap<ContractViolation, Vec<String>> = BTreeMap::new();
@@ -106,18 +108,18 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
         let (has, may) = (size(about.size()), size(most));
         // The rounded sizes look equal, so bytes are shown.
         let (has, may) = if has == may { (format!("{} B", about.size()), format!("{most} B")) } else { (has, may) };
-        let message = format!("its layers have {has}, more than {may}");
-        found.push(breach("size", message, "use a multi-stage build to leave out what is not needed to run it"));
+        let message = format!("the layers total {has}, more than the allowed {may}");
+        found.push(breach("size", message, "use a multi-stage build to leave out what is not needed at run time"));
     }
     let command: Vec<&str> = about.config.entrypoint.iter().chain(&about.config.cmd).map(String::as_str).collect();
     match contract.command {
         CommandRule::Required if !about.has_command() => {
             let hint = "set `ENTRYPOINT` or `CMD`";
-            found.push(breach("command", "it has neither an entry point nor a command", hint));
+            found.push(breach("command", "the image has no entry point or command", hint));
         }
         CommandRule::None if about.has_command() => {
-            let message = format!("it has a command, `{}`, but should have none", command.join(" "));
-            found.push(breach("command", message, "build it `FROM scratch`, without `ENTRYPOINT` and `CMD`"));
+            let message = format!("the image has a command, `{}`, but should have none", command.join(" "));
+            found.push(breach("command", message, "build the image `FROM scratch`, without `ENTRYPOINT` and `CMD`"));
         }
         _ => {}
     }
@@ -125,20 +127,22 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
     let root = matches!(user.split(':').next(), None | Some("" | "root" | "0"));
     let shown = if user.is_empty() { "root" } else { user };
     match &contract.user {
-        Some(UserRule::NotRoot) if root => found.push(breach("user", "it runs as root", "set `USER` to another user")),
+        Some(UserRule::NotRoot) if root => {
+            found.push(breach("user", "the image runs as root", "set `USER` to another user"))
+        }
         Some(UserRule::Matches(glob)) if !glob.matches(shown) => {
             let hint = format!("set `USER` to {}", glob.as_str());
-            found.push(breach("user", format!("it runs as `{shown}`, not as `{}`", glob.as_str()), hint));
+            found.push(breach("user", format!("the image runs as `{shown}`, not as `{}`", glob.as_str()), hint));
         }
         _ => {}
     }
     if !contract.bases.is_empty() {
-        let hint = format!("build it on {}, with the annotation `{}`", either(&contract.bases), BASE_NAME);
+        let hint = format!("build the image on {}, with the annotation `{}`", either(&contract.bases), BASE_NAME);
         match named_base(about) {
-            None => found.push(breach("base", "it does not name its base image", hint)),
+            None => found.push(breach("base", "the image does not record its base image", hint)),
             Some(name) if contract.bases.iter().any(|glob| glob.matches(name)) => {}
             Some(name) => {
-                let message = format!("its base image `{name}` does not match {}", either(&contract.bases));
+                let message = format!("the base image `{name}` does not match {}", either(&contract.bases));
                 found.push(breach("base", message, hint));
             }
         }
@@ -154,8 +158,8 @@ fn about_notes(
     notes: &BTreeMap<String, String>,
 ) -> Vec<ContractViolation> {
     let add = |key: &str| match what {
-        "label" => format!("add `LABEL {key}=…` to its Dockerfile"),
-        _ => format!("build it with `docker buildx build --annotation {key}=…`"),
+        "label" => format!("add `LABEL {key}=…` to the Dockerfile"),
+        _ => format!("build the image with `docker buildx build --annotation {key}=…`"),
     };
     let check = |(key, demand): (&String, &MetadataRule)| {
         let value = notes.get(key).filter(|value| !value.trim().is_empty());
@@ -165,7 +169,7 @@ fn about_notes(
                 Some(breach(what, format!("the {what} {key} is missing"), add(key)))
             }
             (MetadataRule::Absent, Some(_)) => {
-                Some(breach(what, format!("the {what} {key} must not exist"), format!("build it without {key}")))
+                Some(breach(what, format!("the {what} {key} must not exist"), format!("build the image without {key}")))
             }
             (MetadataRule::Matches(glob), Some(value)) if glob.matches(value) => None,
             (MetadataRule::Matches(glob), Some(value)) => {
@@ -183,22 +187,22 @@ fn about_files(rules: &FileRules, files: &[FileEntry]) -> Vec<ContractViolation>
     let mut found = Vec::new();
     for glob in &rules.required {
         if !files.iter().any(|file| glob.matches(file)) {
-            let message = format!("it has no file `{}`", glob.as_str());
-            found.push(breach("file-required", message, "copy it to this path when the image is built"));
+            let message = format!("the image has no file `{}`", glob.as_str());
+            found.push(breach("file-required", message, "copy the file to this path in the Dockerfile"));
         }
     }
     for glob in &rules.forbidden {
         let bad: Vec<&str> = files.iter().copied().filter(|file| glob.matches(file)).collect();
         if !bad.is_empty() {
-            let message = format!("it has {}: forbidden by `{}`", some(&bad), glob.as_str());
-            found.push(breach("file-forbidden", message, "leave it out: an upper layer that deletes it is enough"));
+            let message = format!("the image has {}: forbidden by `{}`", some(&bad), glob.as_str());
+            found.push(breach("file-forbidden", message, "leave the file out, or delete it in a later layer"));
         }
     }
     if !rules.only.is_empty() {
         let stray = |file: &&str| !rules.only.iter().any(|glob| glob.matches(file));
         let bad: Vec<&str> = files.iter().copied().filter(stray).collect();
         if !bad.is_empty() {
-            let message = format!("it has {}, but should have only {}", some(&bad), either(&rules.only));
+            let message = format!("the image has {}, but should have only {}", some(&bad), either(&rules.only));
             found.push(breach("file-only", message, "copy only what is needed into the last stage of the build"));
         }
     }

@@ -357,10 +357,10 @@ fn check_host(host: &str) -> Check {
     };
     if let Some((at, port)) = port {
         if port.is_empty() || !port.bytes().all(|b| b.is_ascii_digit()) {
-            return Err((at, "a port is a number"));
+            return Err((at, "the port must be a number"));
         }
         if port.parse::<u16>().is_err() {
-            return Err((at, "a port is at most 65535"));
+            return Err((at, "the port must be at most 65535"));
         }
     }
     let mut start = 0;
@@ -372,7 +372,7 @@ fn check_host(host: &str) -> Check {
             return Err((start + at, "a registry's name may contain only letters, digits, `.` and `-`"));
         }
         if label.starts_with('-') || label.ends_with('-') {
-            return Err((start, "a part of the registry's name starts and ends with a letter or a digit"));
+            return Err((start, "each part of the registry's name must start and end with a letter or a digit"));
         }
         start += label.len() + 1;
     }
@@ -390,7 +390,7 @@ fn check_path(path: &str) -> Check {
             .find(|(_, c)| !(c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '_' | '-')))
         {
             let message = if c.is_ascii_uppercase() {
-                "a repository name is lower case"
+                "a repository name must be lower case"
             } else {
                 "a repository name may contain only lower-case letters, digits, `.`, `_` and `-`"
             };
@@ -398,7 +398,7 @@ fn check_path(path: &str) -> Check {
         }
         let edge = |c: char| !c.is_ascii_alphanumeric();
         if part.starts_with(edge) || part.ends_with(edge) {
-            return Err((start, "a part of the repository name starts and ends with a letter or a digit"));
+            return Err((start, "each part of the repository name must start and end with a letter or a digit"));
         }
         if let Some(at) = bad_separator(part) {
             return Err((

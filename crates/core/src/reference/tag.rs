@@ -150,9 +150,9 @@ pub(crate) fn constancy(tag: &str) -> TagMutability {
     }
     match leading(tag).map(|version| version.0.len()) {
         Some(3) => Immutable("is a full version"),
-        Some(2) => Floating("names no patch version"),
-        Some(_) => Floating("names a major version only"),
-        None => Floating("names no version"),
+        Some(2) => Floating("has no patch version"),
+        Some(_) => Floating("has only a major version"),
+        None => Floating("has no version number"),
     }
 }
 

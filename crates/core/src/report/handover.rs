@@ -11,7 +11,7 @@ use super::incidents::{Incident, incidents};
 use super::summary::{Status, old_version};
 use crate::change::ChangeState;
 use crate::diagnosis::ServiceReport;
-use crate::diagnosis::cause::{causes, diagnose_node};
+use crate::diagnosis::cause::{blame, causes, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, Concern, ConcernKind};
 use crate::diagnosis::running_logs;
@@ -198,7 +198,7 @@ impl Handover {
                     let from = gap.from.unwrap_or(period.since).max(period.since);
                     let (from, until) = (period.clock(from), period.clock(gap.until));
                     all.unwatched.push(if from == until {
-                        format!("some seconds at {from}")
+                        format!("a few seconds at {from}")
                     } else {
                         format!("{from} to {until}")
                     });
@@ -253,17 +253,17 @@ impl Handover {
             }
         };
         let mut text =
-            format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+            format!("# Report: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
         text.extend(self.charts.iter().map(|chart| chart_section(chart, offset)));
         let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
         let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
-        let quiet = if self.rolled_back.is_empty() { "Nothing that is known." } else { "" };
+        let quiet = if self.rolled_back.is_empty() { "No known events." } else { "" };
         let sections = [
-            ("Wrong now", self.wrong.len(), first(&self.wrong), "Nothing."),
+            ("Current problems", self.wrong.len(), first(&self.wrong), "None."),
             ("What happened", self.weights.iter().flatten().count(), self.weightiest(), quiet),
             ("Rolled back", self.rolled_back.len(), newest(&self.rolled_back), ""),
             ("Still open", self.open.len(), first(&self.open), ""),
-            ("Not watched from this machine", self.unwatched.len(), newest(&self.unwatched), ""),
+            ("Not monitored (no console ran on this machine)", self.unwatched.len(), newest(&self.unwatched), ""),
         ];
         for (title, count, shown, none) in sections {
             if count == 0 && none.is_empty() {
@@ -281,7 +281,7 @@ impl Handover {
             let _ = match more {
                 _ if count == 0 => writeln!(text, "{none}"),
                 0 => Ok(()),
-                _ => writeln!(text, "- and {more} more; {} has all", Command::Report),
+                _ => writeln!(text, "- and {more} more; {} lists all of them", Command::Report),
             };
         }
         if let Some(unread) = running_logs::describe_unread(&self.unread_logs) {
@@ -337,10 +337,10 @@ fn conditions(world: &World, node: &Node, now: Time) -> String {
 fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: bool) -> Vec<String> {
     let mut all = Vec::new();
     if let ConnectionState::Lost { why, .. } = &world.link {
-        all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
+        all.push(format!("the cluster is not responding, so this report may be out of date: {why}"));
     }
     if !world.knows_journal() {
-        all.push("the journal is not read: the changes of pinnace are missing here".to_owned());
+        all.push("the journal has not been read, so changes made with pinnace are missing from this report".to_owned());
     }
     all.extend(world.degradation().map(|limit| limit.describe(period.offset)));
     let lost = nodes(world).into_iter().filter(|node| node.state != NodeState::Ready);
@@ -385,7 +385,7 @@ fn describe_incident(
     };
     let mut parts = vec![describe_service(world, head, period)];
     parts.extend((!alike.is_empty()).then(|| format!("The same deploy broke {}", names(alike))));
-    parts.extend((!affected.is_empty()).then(|| format!("It affects {}", names(affected))));
+    parts.extend((!affected.is_empty()).then(|| format!("This affects {}", names(affected))));
     parts.extend(next.as_ref().map(|next| match &next.command {
         Some(command) => format!("Next: {} ({})", next.text, command.line()),
         None => format!("Next: {}", next.text),
@@ -399,7 +399,8 @@ fn describe_incident(
         .filter(|event| event.at >= period.since && !(has_chart && event.at >= chart_start(period.now)));
     let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
     // The facts about a service that runs are its concerns.
-    parts.extend(around.places.iter().chain(around.facts.iter().filter(|_| head.fails())).cloned().chain(events));
+    let known = around.places.iter().chain(around.facts.iter().filter(|_| head.fails()));
+    parts.extend(known.map(|fact| statement(fact).trim_end_matches('.').to_owned()).chain(events));
     parts.join(". ")
 }
 
@@ -414,14 +415,20 @@ fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -
     let state = Status::of(world, service).word;
     let Some((diagnosis, health)) = diagnosis.as_ref().filter(|_| report.fails()).zip(world.health(&service.id)) else {
         let describe = |concern: &Concern| match concern.kind {
-            ConcernKind::LogsErrors => report.attribution.with_origin("runs, and keeps logging errors"),
+            ConcernKind::LogsErrors => report.attribution.with_origin("is running, but keeps logging errors"),
             _ => concern.text.clone(),
         };
         return format!("{}: {state}: {}", service.name, concerns.iter().map(describe).collect::<Vec<_>>().join("; "));
     };
-    let tasks = format!("{}/{} tasks run", health.running, health.desired);
+    let tasks = format!("{}/{} tasks running", health.running, health.desired);
     if !health.state.is_trouble() {
-        return format!("{}: {state}, {tasks}, but it is {}", service.name, diagnosis.symptom);
+        let (name, symptom) = (&service.name, &diagnosis.symptom);
+        // The blame continues the name. Any other symptom is a clause of its own.
+        return match (*symptom == blame(&diagnosis.victims), health.running) {
+            (true, 0) => format!("{name} has no running task, which {symptom}"),
+            (true, _) => format!("{name} is running, but {symptom}"),
+            (false, _) => format!("{name}: {state}, {tasks}: {symptom}"),
+        };
     }
     let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
     let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
@@ -476,7 +483,7 @@ fn steps_back(entry: &HistoryEntry<'_>) -> String {
     };
     let steps = record.plan.steps.iter().enumerate();
     let back: Vec<&str> = steps.filter(|(at, _)| change.went_back(*at)).map(|(_, step)| step.name.as_str()).collect();
-    if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
+    if back.is_empty() { String::new() } else { clean(&format!("; rolled back: {}", join_names(&back, ITEMS))) }
 }
 
 /// Names the images that a rollback has replaced. No other record of their deploy may be left.
@@ -490,7 +497,7 @@ fn taken_out(entry: &HistoryEntry<'_>) -> String {
     if images.is_empty() {
         String::new()
     } else {
-        clean(&format!("; instead of {}", join_names(&Vec::from_iter(images), ITEMS)))
+        clean(&format!("; replaced {}", join_names(&Vec::from_iter(images), ITEMS)))
     }
 }
 
@@ -500,7 +507,7 @@ fn happened(episode: &Episode<'_>, period: Period) -> String {
     let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
     let by = match by.as_str() {
         "" => String::new(),
-        crate::history::MAYBE_CONTROL_PLANE => ", maybe by control plane".to_owned(),
+        crate::history::MAYBE_CONTROL_PLANE => ", possibly by the control plane".to_owned(),
         by => format!(", by {by}"),
     };
     let why = entry.change().map(|change| &change.ticket.labels.why).filter(|why| !why.is_empty());

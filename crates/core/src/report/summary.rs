@@ -191,9 +191,9 @@ impl<'a> OldVersion<'a> {
     fn describe(&self, service: &Service) -> String {
         let (old, new) = apart(self.image, service.image());
         clean(&match (self.serving, self.new) {
-            (0, _) => format!("image {old} has not stopped"),
-            (_, 0) => format!("image {old} still serves, not {new}"),
-            (serving, new) => format!("image {old} still serves in {serving} of {} tasks", serving + new),
+            (0, _) => format!("the old image {old} has not stopped yet"),
+            (_, 0) => format!("tasks still run {old}, not {new}"),
+            (serving, new) => format!("the old image {old} still runs in {serving} of {} tasks", serving + new),
         })
     }
 }
@@ -282,7 +282,7 @@ fn explain_symptom(symptom: Symptom, diagnosis: &Diagnosis, is_looked_up: bool) 
 fn automatic_rollback(service: &Service, now: Time) -> Option<Explanation> {
     let update = service.update.as_ref().filter(|_| service.is_rolled_back_by_engine())?;
     let at = update.completed.or(update.started);
-    let text = "the engine rolled back automatically".to_owned();
+    let text = "Docker rolled back the update automatically".to_owned();
     let is_news = at.is_none_or(|at| now.since(at) < ROLLBACK_IS_NEWS);
     is_news.then(|| Explanation { at, kind: ExplanationKind::EngineRollback, ..Explanation::sentence(text) })
 }
@@ -335,8 +335,8 @@ mod tests {
         let (running, shutdown) = (TaskState::Running, TaskState::Shutdown);
         for (tasks, image, old_version) in [
             (vec![(new, &running), (new, &running)], new, None),
-            (vec![(old, &running), (old, &running)], old, Some("image 1.6 still serves, not 1.7")),
-            (vec![(old, &running), (new, &running)], new, Some("image 1.6 still serves in 1 of 2 tasks")),
+            (vec![(old, &running), (old, &running)], old, Some("tasks still run 1.6, not 1.7")),
+            (vec![(old, &running), (new, &running)], new, Some("the old image 1.6 still runs in 1 of 2 tasks")),
             (vec![(old, &shutdown), (new, &running)], new, Some("image 1.6 has not stopped")),
         ] {
             let service = sample::service("web", new);

@@ -99,8 +99,8 @@ impl NodeRow {
         let not_measured = match (usage, world.usage_failure(node)) {
             (Some(_), _) => None,
             (None, Some(failure)) => Some(clean(&failure)),
-            (None, None) if world.is_sampling() => Some("its sampler has not started".to_owned()),
-            (None, None) => Some("no sampler runs".to_owned()),
+            (None, None) if world.is_sampling() => Some("the sampler has not started on this node".to_owned()),
+            (None, None) => Some("no sampler is running".to_owned()),
         };
         Self { hostname: clean(&node.hostname), usage, not_measured }
     }

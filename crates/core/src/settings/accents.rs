@@ -55,6 +55,6 @@ pub(super) fn read(entry: &TomlEntry<'_>, warnings: &mut Vec<ConfigWarning>) -> 
             _ => warnings.push(part.unknown("key", KEYS)),
         }
     }
-    let cluster = cluster.ok_or_else(|| entry.warning("this accent names no `cluster`, so pinnace ignores it"))?;
+    let cluster = cluster.ok_or_else(|| entry.warning("this accent has no `cluster`, so pinnace ignores it"))?;
     Ok(ClusterAccent { cluster, color, word })
 }

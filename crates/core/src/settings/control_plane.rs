@@ -49,6 +49,6 @@ fn url(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
     let url = entry.string()?;
     match url.split_once("://") {
         Some(("http" | "https", rest)) if !rest.is_empty() && !rest.contains([' ', '@', '?', '#']) => Ok(url),
-        _ => Err(entry.warning("`url` is not an address such as `https://host:3000`, without a login")),
+        _ => Err(entry.warning("`url` must be an address without credentials, such as `https://host:3000`")),
     }
 }

@@ -67,8 +67,8 @@ impl Settings {
     /// Returns a warning for each guard that matches none of these names of clusters.
     pub fn unmatched_guards(&self, names: &[String]) -> Vec<ConfigWarning> {
         let warning = |guard: &ClusterGuard| {
-            let message = format!("guard `{}` matches no cluster, so it guards nothing", guard.cluster.as_str());
-            guard.at.warning(message, Some(format!("the clusters here are: {}", first_names(names))))
+            let message = format!("guard `{}` matches no cluster, so it has no effect", guard.cluster.as_str());
+            guard.at.warning(message, Some(format!("the known clusters are: {}", first_names(names))))
         };
         self.guards.iter().filter(|guard| !names.iter().any(|name| guard.is_for(name))).map(warning).collect()
     }
@@ -89,7 +89,7 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ClusterGuard, ConfigWarning>
     }
     let incomplete = |message, hint: &str| entry.warning(message).with_hint(hint);
     let Some((cluster, at)) = cluster else {
-        return Err(incomplete("this guard names no `cluster`", "add a name, or `cluster = \"*\"` for all clusters"));
+        return Err(incomplete("this guard has no `cluster`", "add a name, or `cluster = \"*\"` for all clusters"));
     };
     if read_only.or(protected).is_none() {
         return Err(incomplete("this guard forbids nothing", "add `protected = true` or `read_only = true`"));
@@ -115,7 +115,7 @@ fn misplaced(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
         _ if nearest(entry.key, OPTIONS).is_some() || (!entry.value.is_str() && mentions_guard(entry.key)) => {
             let hint =
                 "write `read_only` or `protected` in a `[[cluster]]` or a `[[guard]]`, or `read_only` above all tables";
-            return Some(entry.key_warning(format!("`{}` guards nothing here", entry.key)).with_hint(hint));
+            return Some(entry.key_warning(format!("`{}` has no effect here", entry.key)).with_hint(hint));
         }
         DeValue::Array(_) => entry.items(),
         _ => entry.entries()?,

@@ -79,8 +79,9 @@ fn url_mistake(entry: &TomlEntry<'_>, url: &str) -> Option<ConfigWarning> {
         return Some(entry.warning("the url has no host"));
     }
     // The URL is shown wherever the manifest is described, and credentials are never sent.
-    let hint = "serve the manifest without a login";
-    host.contains('@').then(|| entry.warning("the url contains credentials, which messages may show").with_hint(hint))
+    let hint = "serve the manifest without authentication";
+    host.contains('@')
+        .then(|| entry.warning("the url contains credentials, which could appear in messages").with_hint(hint))
 }
 
 #[cfg(test)]
@@ -122,7 +123,7 @@ mod tests {
             ("file = ''", "c:2:8: `file` is empty"),
             (
                 "image_repository_host = 'GHCR.io/X'",
-                "c:2:25: `image_repository_host`: a repository name is lower case\nhint: write it like `ghcr.io/pgedge`",
+                "c:2:25: `image_repository_host`: a repository name must be lower case\nhint: write it like `ghcr.io/pgedge`",
             ),
         ] {
             assert_eq!(
@@ -136,7 +137,7 @@ mod tests {
             ("https:///m.json", "c:2:7: the url has no host"),
             (
                 "https://u:p@x/m.json",
-                "c:2:7: the url contains credentials, which messages may show\nhint: serve the manifest without a login",
+                "c:2:7: the url contains credentials, which could appear in messages\nhint: serve the manifest without authentication",
             ),
         ] {
             let expected = (with(VersionManifestSource::Url(url.to_owned())), vec![warning.to_owned()]);

@@ -361,7 +361,7 @@ fn node_host(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
 
 fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
     let repository =
-        repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is no repository", entry.key)))?;
+        repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is not a repository", entry.key)))?;
     let pattern = entry.string()?;
     let hint = r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'";
     crate::reference::release::whole_tag(&pattern)
@@ -380,7 +380,7 @@ fn swarm_id(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
     let id = entry.string()?;
     if id.len() != 25 {
         let hint = "copy all 25 characters of the ClusterID that `docker info` prints";
-        return Err(entry.warning("`swarm` is not the id of a swarm").with_hint(hint));
+        return Err(entry.warning("`swarm` is not a swarm ID").with_hint(hint));
     }
     Ok(id)
 }
@@ -460,7 +460,7 @@ mod tests {
     fn a_bad_value_loses_only_itself() {
         for (text, warning) in [
             ("them = 'day'", "c:1:1: unknown key `them`\nhint: did you mean `theme`?"),
-            ("bases = { 'r/a' = 'A' }", "c:1:19: `A`: a repository name is lower case"),
+            ("bases = { 'r/a' = 'A' }", "c:1:19: `A`: a repository name must be lower case"),
             ("theme = 'dya'", "c:1:9: unknown theme `dya`\nhint: did you mean `day`?"),
             ("keymap = 'zzz'", "c:1:10: unknown keymap `zzz`\nhint: choose one of: default, emacs"),
             ("keymap = ' '", "c:1:10: `keymap` is empty"),
@@ -575,7 +575,7 @@ mod tests {
         assert_eq!([of("prod-eu"), of("lab"), of("staging")], [Some("PRODUCTION"), Some(""), None]);
         for (text, warning) in [
             ("[[accent]]\ncluster = 'a'\ncolor = 'rde'", "c:3:9: unknown color `rde`\nhint: did you mean `red`?"),
-            ("[[accent]]\ncolor = 'red'", "c:1:1: this accent names no `cluster`, so pinnace ignores it"),
+            ("[[accent]]\ncolor = 'red'", "c:1:1: this accent has no `cluster`, so pinnace ignores it"),
         ] {
             let (settings, warnings) = parse(text);
             assert_eq!((settings.accents.len(), warnings), (0, vec![warning.to_owned()]));

@@ -17,10 +17,10 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<TrustRule, ConfigWarning> {
         let path = || part.string().map(|file| Some(folder.join(file).display().to_string()));
         match part.key {
             "repositories" => {
-                let hint = "write it without a tag, as `ghcr.io/acme/api`, or its beginning and `*`";
+                let hint = "write a repository without a tag, such as `ghcr.io/acme/api`, or a prefix followed by `*`";
                 for name in part.strings()? {
                     let repository = canonical(&name)
-                        .ok_or_else(|| part.warning(format!("`{name}` is no repository")).with_hint(hint))?;
+                        .ok_or_else(|| part.warning(format!("`{name}` is not a repository")).with_hint(hint))?;
                     repositories.push(repository);
                 }
             }

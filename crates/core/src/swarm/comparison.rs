@@ -15,7 +15,10 @@ const START_MILLIS: i64 = 2000;
 
 /// Says that more tasks are new than were to go first.
 pub fn describe_spread(new: u64, planned: u64) -> String {
-    format!("{new} tasks are new, not {planned}: an election, a drain, a crash or another tool's edit moved more")
+    format!(
+        "{new} tasks were updated instead of {planned}, because of a leader election, a drain, a crash or another \
+         tool's edit"
+    )
 }
 
 /// A table, and what the new task said last.
@@ -98,7 +101,7 @@ impl Side {
 
     fn probe(&self) -> String {
         let worst = self.answers.iter().min_by_key(|answer| answer.passes());
-        worst.map_or_else(|| "not asked".to_owned(), ToString::to_string)
+        worst.map_or_else(|| "not probed".to_owned(), ToString::to_string)
     }
 }
 

@@ -100,7 +100,7 @@ impl<'de> Deserialize<'de> for GroupKey {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         Self::parse(&text).ok_or_else(|| {
-            serde::de::Error::custom(format!("`{text}` is not a group: database/…, stack/… or service/…"))
+            serde::de::Error::custom(format!("`{text}` is not of the form database/…, stack/… or service/…"))
         })
     }
 }

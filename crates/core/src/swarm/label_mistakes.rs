@@ -121,7 +121,7 @@ fn key_mistake(service: &Service, kind: &str, key: &str, value: &str) -> Option<
     let warns_in_plans = near.is_some_and(guards_changes) && !is_in_effect;
     if let Some(label) = near.filter(|label| letters(key).eq(letters(label))) {
         let hint = format!("keep only one `{label}`, under `deploy.labels`");
-        let problem = Problem::new(format!("{named} contradicts another one"), hint);
+        let problem = Problem::new(format!("{named} contradicts another label"), hint);
         return (!is_in_effect).then_some(LabelMistake { problem, holds_updates: !warns_in_plans, warns_in_plans });
     }
     let is_guessed = |known: &&Known| words(key).any(|word| known.guesses.contains(&word.as_str()));
@@ -130,13 +130,13 @@ fn key_mistake(service: &Service, kind: &str, key: &str, value: &str) -> Option<
         Some(label) => format!("did you mean `{label}`?"),
         None => format!("remove the label; to hold the service on purpose, write `{UPDATE_LABEL}=hold`"),
     };
-    let problem = Problem::new(format!("{named} is not understood"), hint);
+    let problem = Problem::new(format!("{named} is not recognized"), hint);
     Some(LabelMistake { problem, holds_updates: true, warns_in_plans })
 }
 
 fn unreadable_limits(service: &Service) -> Vec<Problem> {
     let mut found = Vec::new();
-    let why = |label: &str, value: &str| clean(&format!("the label `{label}={value:.40}` is not understood"));
+    let why = |label: &str, value: &str| clean(&format!("the label `{label}={value:.40}` has an invalid value"));
     if let Some(value) = service.safety_label(UPDATE_LABEL).map(str::trim)
         && !UPDATE_LIMITS.iter().any(|limit| value.eq_ignore_ascii_case(limit))
     {
@@ -146,8 +146,10 @@ fn unreadable_limits(service: &Service) -> Vec<Problem> {
         if let Some(value) = service.safety_label(label).map(str::trim)
             && let Err(error) = duration::read(value)
         {
-            found
-                .push(Problem::new(why(label, value), error.hint("write a time with its unit, such as `3d` or `12h`")));
+            found.push(Problem::new(
+                why(label, value),
+                error.hint("write a duration with a unit, such as `3d` or `12h`"),
+            ));
         }
     }
     if service.safety_label(BACKUP_LABEL).is_some() && !service.has_backup_command() {
@@ -171,14 +173,14 @@ fn unreadable_addresses(service: &Service) -> Vec<Problem> {
 fn unusable_guards(service: &Service) -> Vec<Problem> {
     let mut found = Vec::from_iter(MemberRole::mistake(service));
     if service.safety_label(DATA_LABEL).is_some() && !service.is_disposable() && !service.has_shared_data() {
-        let why = format!("`{DATA_LABEL}` is ignored: its value is not known");
+        let why = format!("`{DATA_LABEL}` is ignored: unknown value");
         found.push(Problem::new(
             why,
-            format!("write `{DISPOSABLE}` if the data is disposable, or `{SHARED}` if all nodes see it"),
+            format!("write `{DISPOSABLE}` if the data is disposable, or `{SHARED}` if all nodes share it"),
         ));
     }
     if service.safety_label(WORKLOAD_LABEL).is_some() && service.declared_workload().is_none() {
-        let why = format!("`{WORKLOAD_LABEL}` is ignored: its value is not known");
+        let why = format!("`{WORKLOAD_LABEL}` is ignored: unknown value");
         found.push(Problem::new(why, "write `server`, `job` or `periodic`"));
     }
     for label in [READY_LABEL, STEP_DOWN_LABEL] {
@@ -188,7 +190,9 @@ fn unusable_guards(service: &Service) -> Vec<Problem> {
         found.push(if command.trim().is_empty() {
             Problem::new(format!("`{label}` is ignored: it is empty"), "give it a command")
         } else {
-            let why = format!("`{label}` is ignored: a member has one task, and Docker chooses the order of several");
+            let why = format!(
+                "`{label}` is ignored: it needs a service with one task, because Docker chooses the order of several"
+            );
             Problem::new(why, "give each member a replicated service of its own")
         });
     }

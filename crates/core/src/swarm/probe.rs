@@ -72,10 +72,10 @@ impl Probe {
             _ => return Err(format!("`{}` is neither `http://:PORT/PATH` nor `tcp://:PORT`", clean(text))),
         };
         if path.is_none() && !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host) {
-            return Err(format!("a probe asks each task itself: leave out the host `{}`", clean(host)));
+            return Err(format!("a probe connects to each task directly: leave out the host `{}`", clean(host)));
         }
         if !host.chars().all(|letter| letter.is_ascii_alphanumeric() || "-_.".contains(letter)) {
-            return Err("its host may have only letters, digits, `-`, `_` and `.`".to_owned());
+            return Err("the host may contain only letters, digits, `-`, `_` and `.`".to_owned());
         }
         let host = (path.is_some() && !["", "0.0.0.0"].contains(&host)).then(|| host.to_owned());
         let port =

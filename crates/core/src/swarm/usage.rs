@@ -162,7 +162,7 @@ impl NodeUsage {
         let bytes = disk.percent();
         let inodes = self.inodes.map_or(0, Share::percent);
         let text = if inodes >= DISK_FULL && inodes > bytes {
-            format!("{inodes} % of its inodes")
+            format!("{inodes} % of inodes")
         } else {
             format!("{bytes} % of {}", memory(disk.total))
         };
@@ -202,7 +202,7 @@ mod tests {
             (holds(500, 0).memory(Some(1 << 30)), "500 MiB of 1 GiB", false),
             (disk(41, 60).disk(), "41 % of 100 GiB", false),
             (disk(99, 5).disk(), "99 % of 100 GiB", true),
-            (disk(41, 100).disk(), "100 % of its inodes", true),
+            (disk(41, 100).disk(), "100 % of inodes", true),
         ] {
             assert_eq!(gauge, Gauge { text: text.to_owned(), is_at_limit });
         }

@@ -39,7 +39,7 @@ impl Hint {
     }
 
     pub fn server_logs(service: &str) -> Self {
-        Command::Logs(service.to_owned()) + " shows its server's log"
+        Command::Logs(service.to_owned()) + " shows the database server's log"
     }
 
     pub fn cause(service: &str) -> Self {
@@ -55,7 +55,7 @@ impl Hint {
     }
 
     pub(crate) fn earlier_failure(service: &str) -> Self {
-        "find the reason first, in the history ("
+        "first find the cause in the history ("
             + Command::History(Some(service.to_owned()))
             + ") and the logs ("
             + Command::Logs(service.to_owned())

@@ -55,7 +55,7 @@ impl FileKind {
 
     /// Says that a file is beyond the limit.
     pub fn too_large(self) -> String {
-        format!("it is larger than {}", size(self.limit()))
+        format!("the file is larger than {}", size(self.limit()))
     }
 }
 
@@ -83,7 +83,9 @@ impl Encoding {
 pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
     // Each format that pinnace reads begins with a character of ASCII, so a zero beside it shows UTF-16.
     Ok(match bytes[..] {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err("it is UTF-32: save it as UTF-8".to_owned()),
+        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
+            return Err("the file is UTF-32: save it as UTF-8".to_owned());
+        }
         [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => (utf16(&bytes, u16::from_le_bytes)?, Encoding(Some(u16::to_le_bytes))),
         [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => (utf16(&bytes, u16::from_be_bytes)?, Encoding(Some(u16::to_be_bytes))),
         _ => String::from_utf8(bytes).map(|text| (text, Encoding(None))).map_err(|error| {
@@ -121,7 +123,7 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
 }
 
 fn not_text(line: usize, encoding: &str) -> String {
-    format!("it is not {encoding} text in line {line}: save it as UTF-8")
+    format!("line {line} is not valid {encoding}: save the file as UTF-8")
 }
 
 #[cfg(test)]
@@ -145,8 +147,8 @@ mod tests {
     #[test]
     fn other_bytes_are_refused_with_their_line() {
         let refused = |bytes: &[u8]| decode(bytes.to_vec()).unwrap_err();
-        assert_eq!(refused(b"a\n# gr\xfcn\n"), "it is not UTF-8 text in line 2: save it as UTF-8");
-        assert_eq!(refused(b"\xff\xfea\0\n\0b"), "it is not UTF-16 text in line 2: save it as UTF-8");
-        assert_eq!(refused(b"\xff\xfe\0\0a\0\0\0"), "it is UTF-32: save it as UTF-8");
+        assert_eq!(refused(b"a\n# gr\xfcn\n"), "line 2 is not valid UTF-8: save the file as UTF-8");
+        assert_eq!(refused(b"\xff\xfea\0\n\0b"), "line 2 is not valid UTF-16: save the file as UTF-8");
+        assert_eq!(refused(b"\xff\xfe\0\0a\0\0\0"), "the file is UTF-32: save it as UTF-8");
     }
 }

@@ -104,13 +104,13 @@ impl CrashSeries {
             return Some("stopped because its health check failed".to_owned());
         }
         if self.may_be_unhealthy() {
-            return Some("its health check may have stopped it".to_owned());
+            return Some("a failed health check may have stopped the task".to_owned());
         }
         let limit = self.memory_limit.map_or("no memory limit".to_owned(), |limit| format!("limit {}", memory(limit)));
         if self.is_out_of_memory {
             return Some(format!("out of memory ({limit})"));
         }
-        self.exits.contains(&137).then(|| format!("killed; out of memory possible ({limit})"))
+        self.exits.contains(&137).then(|| format!("killed, possibly out of memory ({limit})"))
     }
 
     /// Describes the last hour: `at least 41 in the last hour`; `None` if that adds nothing to the series.
@@ -123,7 +123,7 @@ impl CrashSeries {
     /// Describes everything that is known of the series.
     pub fn describe_all(&self) -> String {
         let of_image = self.is_without_failure() && self.health_check == HealthCheck::Inherited;
-        let of_image = of_image.then(|| "it ended, or a health check of its image stopped it".to_owned());
+        let of_image = of_image.then(|| "the task exited, or the image's health check stopped it".to_owned());
         let explained = self.explain().or(of_image).map(|text| format!(": {text}")).unwrap_or_default();
         let hour = self.describe_hour().map(|text| format!(" · {text}")).unwrap_or_default();
         format!("{}{explained}{hour}", self.describe())
@@ -212,12 +212,12 @@ mod tests {
         let service = Service { memory_limit: Some(512 << 20), ..sample::service("web", "r/web:1") };
         let unlimited = sample::service("web", "r/web:1");
         let four = [(1, 84, 3), (1, 58, 3), (1, 32, 3), (1, 6, 3)];
-        let killed = "killed; out of memory possible (limit 512 MiB)";
+        let killed = "killed, possibly out of memory (limit 512 MiB)";
         for (service, ends, error, said) in [
             (&service, &four[..], "", "4 crashes in 98 s, about every 26 s, exit 3"),
             (&service, &[(1, 10, 3), (1, 8, 3), (1, 6, 3)], "", "3 crashes in 6 s, about every 2 s, exit 3"),
             (&service, &[(1, 9, 137)], "", &format!("1 crash, exit 137: {killed}")),
-            (&unlimited, &[(1, 9, 137)], "", "1 crash, exit 137: killed; out of memory possible (no memory limit)"),
+            (&unlimited, &[(1, 9, 137)], "", "1 crash, exit 137: killed, possibly out of memory (no memory limit)"),
             (
                 &service,
                 &[(1, 9, 137)],

@@ -82,7 +82,7 @@ impl RepairWatch {
     /// within it.
     pub fn doubt(self, watched: Duration) -> Option<String> {
         (self.crash_time >= SETTLED && !watched.is_zero() && watched < self.crash_time + SLACK)
-            .then(|| format!("too early to tell: earlier tasks crashed only after {}", span(self.crash_time)))
+            .then(|| format!("too early to tell: earlier tasks ran for {} before they crashed", span(self.crash_time)))
     }
 }
 

@@ -16,8 +16,9 @@ pub struct Surplus {
 }
 
 impl Surplus {
-    pub const CAUSE: &str = "a manager that leads for the second time since its start repeats jobs";
-    pub(crate) const REMEDY: &str = "with the label `pinnace.workload: job` in place of its job mode, it runs once";
+    pub const CAUSE: &str = "a manager repeats jobs when it becomes the leader a second time without a restart";
+    pub(crate) const REMEDY: &str =
+        "to run the job only once, replace its job mode with the label `pinnace.workload: job`";
 
     pub fn describe(self) -> String {
         let goes_on = if self.goes_on { ", and keeps starting it" } else { "" };

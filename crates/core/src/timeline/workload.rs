@@ -117,29 +117,29 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setti
     let is_restarted = service.restart == RestartCondition::Any;
     let life = if is_restarted { ended.lifetime().saturating_sub(service.restart_delay) } else { ended.lifetime() };
     if matches!(service.health_check.after(life), HealthCheck::Defined { .. }) {
-        return Some("its health check may have stopped it".to_owned());
+        return Some("a failed health check may have stopped the task".to_owned());
     }
     if service.declared_workload() == Some("server") {
-        return Some(format!("`{WORKLOAD_LABEL}` says that it is a server"));
+        return Some(format!("`{WORKLOAD_LABEL}` marks the service as long-running"));
     }
     if !service.names.ports.is_empty() {
-        return Some("it publishes a port".to_owned());
+        return Some("the service publishes a port, so it should keep running".to_owned());
     }
     if service.is_routed_to() {
-        return Some("its labels route requests to it".to_owned());
+        return Some("labels route requests to the service, so it should keep running".to_owned());
     }
     // With another program, the image of a server may make a dump or a migration.
     let command = &service.names.command;
     let image = ImageRef::parse(&ended.image).ok().filter(|_| !command.starts_other_program);
     if let Some(product) = image.as_ref().and_then(Product::of_image) {
-        return Some(format!("it runs {}", product.name));
+        return Some(format!("the service runs {}, so it should keep running", product.name));
     }
     // Such a program may also check its configuration, and end at once.
     if command.starts_app_server && life >= USUAL_START {
-        return Some("its command starts a server or a worker".to_owned());
+        return Some("the service's command starts a server or a worker".to_owned());
     }
     if ran_too_long(service, ended, life, setting) {
-        return Some(format!("it had been up for {}", span(life)));
+        return Some(format!("the task had been up for {}", span(life)));
     }
     // The other signs rest on lives, which would include the restart delay.
     if is_restarted {
@@ -150,13 +150,13 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setti
         && before.state == TaskState::Shutdown
         && before.lifetime() >= UNATTENDED
     {
-        return Some(format!("the task before it was up for {}", span(before.lifetime())));
+        return Some(format!("the previous task was up for {}", span(before.lifetime())));
     }
     // What is never restarted may take much longer on one node than on another.
     let limit = if service.restart == RestartCondition::None { UNATTENDED } else { DEFAULT_WAIT };
     let gone = setting.now.since(ended.since?);
     let runs_on = tasks.iter().any(|task| task.is_up() && task.image == ended.image && task.since <= ended.since);
-    (runs_on && gone >= limit).then(|| format!("its other tasks have run on for {}", span(gone)))
+    (runs_on && gone >= limit).then(|| format!("the other tasks have kept running for {}", span(gone)))
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ impl World {
     pub(crate) fn host_names(&self, tasks: &[&Task]) -> String {
         let nodes = tasks.iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
         let names: BTreeSet<&str> = nodes.map(|node| node.hostname.as_str()).collect();
-        if names.is_empty() { "its node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
+        if names.is_empty() { "the node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
     }
 
     /// Iterates over the services whose specs have a name.

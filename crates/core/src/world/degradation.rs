@@ -49,9 +49,9 @@ impl Degradation {
         match self {
             Self::CutOff(cut_off) => cut_off.describe(),
             Self::WriteFailed(write) => {
-                format!("this swarm answers, but did not confirm the change sent at {}", clock(write.since))
+                format!("the swarm responds, but did not confirm the change sent at {}", clock(write.since))
             }
-            Self::Slow(slow) => format!("answers take up to {} s since {}", slow.seconds, clock(slow.since)),
+            Self::Slow(slow) => format!("responses have taken up to {} s since {}", slow.seconds, clock(slow.since)),
         }
     }
 
@@ -60,9 +60,9 @@ impl Degradation {
         match self {
             Self::CutOff(cut_off) => cut_off.hint(),
             Self::WriteFailed(_) => {
-                "check the managers, then reload to try again; the failed change may still be carried out".to_owned()
+                "check the managers, then reload to try again; the failed change may still take effect".to_owned()
             }
-            Self::Slow(_) => "check the load of the engine's host, and the network to it".to_owned(),
+            Self::Slow(_) => "check the load on the Docker host, and the network connection to it".to_owned(),
         }
     }
 
@@ -101,18 +101,18 @@ impl CutOff {
 
     /// Describes the state while the leader still serves lists.
     pub fn describe(&self) -> String {
-        format!("{} does not reach the managers {}, and accepts no changes", self.leader, self.names())
+        format!("{} cannot reach the managers {}, and accepts no changes", self.leader, self.names())
     }
 
     /// Describes the state once it has given up its office.
     pub fn describe_without_leader(&self) -> String {
-        format!("{} does not reach the managers {}, and has no leader", self.leader, self.names())
+        format!("{} cannot reach the managers {}, and has no leader", self.leader, self.names())
     }
 
     /// Returns the advice for the operator: nobody but the others knows whether they go on.
     pub fn hint(&self) -> String {
         let others: Vec<String> = self.others.iter().map(with_address).collect();
-        format!("ask another manager, they may still work without it: {}", join_names(&others, NAMED))
+        format!("connect to another manager, as the others may still have a quorum: {}", join_names(&others, NAMED))
     }
 }
 
@@ -163,9 +163,9 @@ mod tests {
         for (nodes, calls, link, label, text) in [
             ("a* b c", &fine, &live, "", ""),
             ("a* b -c", &fine, &live, "", ""),
-            ("a* -b -c", &fine, &live, "cut off", "a does not reach the managers b, c, and accepts no changes"),
-            ("a* -b", &fine, &live, "cut off", "a does not reach the managers b, and accepts no changes"),
-            ("a* b -c -d", &fine, &live, "cut off", "a does not reach the managers c, d, and accepts no changes"),
+            ("a* -b -c", &fine, &live, "cut off", "a cannot reach the managers b, c, and accepts no changes"),
+            ("a* -b", &fine, &live, "cut off", "a cannot reach the managers b, and accepts no changes"),
+            ("a* b -c -d", &fine, &live, "cut off", "a cannot reach the managers c, d, and accepts no changes"),
             // During an election no node leads, and the reach of the others is not known.
             ("a -b -c", &fine, &live, "", ""),
             ("a*", &fine, &live, "", ""),
@@ -174,10 +174,10 @@ mod tests {
                 &no_writes,
                 &live,
                 "write failed",
-                "this swarm answers, but did not confirm the change sent at 00:01",
+                "the swarm responds, but did not confirm the change sent at 00:01",
             ),
-            ("a* -b -c", &no_writes, &live, "cut off", "a does not reach the managers b, c, and accepts no changes"),
-            ("a* b c", &slow, &live, "slow", "answers take up to 4 s since 00:02"),
+            ("a* -b -c", &no_writes, &live, "cut off", "a cannot reach the managers b, c, and accepts no changes"),
+            ("a* b c", &slow, &live, "slow", "responses have taken up to 4 s since 00:02"),
             ("a* -b -c", &slow, &lost, "", ""),
         ] {
             let mut world = World::default();
@@ -202,6 +202,6 @@ mod tests {
         let mut nodes = managers("a* -b -c");
         nodes[2].address = "0.0.0.0".into();
         let hint = CutOff::of(nodes.iter()).unwrap().hint();
-        assert_eq!(hint, "ask another manager, they may still work without it: b (10.0.0.2), c");
+        assert_eq!(hint, "connect to another manager, as the others may still have a quorum: b (10.0.0.2), c");
     }
 }

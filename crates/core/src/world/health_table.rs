@@ -211,7 +211,7 @@ impl World {
             && self.has_leftover_hold(service)
         {
             health.state = HealthState::HeldLong;
-            health.waits = Some("an earlier hold left its endless delay".to_owned());
+            health.waits = Some("an earlier canary left an endless update delay".to_owned());
         }
         let last = self.health.get(id);
         let member = self.membership(service).filter(|_| health.state == HealthState::Ok);

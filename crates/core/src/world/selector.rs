@@ -14,7 +14,7 @@ use crate::world::World;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameMatchError {
     /// No group, member or service has this name.
-    #[error("no group or service `{name}`")]
+    #[error("no stack or service named `{name}`")]
     Unknown {
         /// The name as it was typed.
         name: String,
@@ -24,7 +24,7 @@ pub enum NameMatchError {
         nearest: Option<String>,
     },
     /// No node has this name.
-    #[error("no node `{name}`")]
+    #[error("no node named `{name}`")]
     UnknownNode {
         /// The name as it was typed.
         name: String,
@@ -32,7 +32,7 @@ pub enum NameMatchError {
         known: Vec<String>,
     },
     /// The name is that of the changes of nodes, and services are needed.
-    #[error("`nodes` names no services")]
+    #[error("`nodes` is not a stack or service")]
     Nodes,
     /// Several groups, members or services have this name.
     #[error("`{name}` is ambiguous: {}", found.join(", "))]
@@ -52,7 +52,7 @@ impl NameMatchError {
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
                 format!("choose one of: {}", known.join(", "))
             }
-            Self::Nodes => format!("{} lists the nodes, and {} measures them", Command::Nodes, Command::Top),
+            Self::Nodes => format!("{} lists the nodes, and {} shows their usage", Command::Nodes, Command::Top),
             Self::Ambiguous { .. } => "use one of the full names".into(),
         }
     }

@@ -146,7 +146,7 @@ impl World {
             Some(node) if node.id != self.engine.node && !has_node_host && !self.usage.is_sampling => {
                 "on another node".to_owned()
             }
-            _ => "not among the tasks that were read".to_owned(),
+            _ => "no stats received (just started, or too many tasks to read)".to_owned(),
         }
     }
 }

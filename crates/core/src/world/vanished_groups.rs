@@ -68,7 +68,7 @@ fn entries_of(
         config: config.name.clone(),
         stored: Some((config.id.clone(), config.index)),
         why: format!("{group} no longer exists"),
-        harm: "nothing but the space that it takes".to_owned(),
+        harm: "nothing but the space it uses".to_owned(),
         repair: JournalRepair::Remove,
     });
     Some(VanishedGroup { entries: entries.collect(), group, unfinished })

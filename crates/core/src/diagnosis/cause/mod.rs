@@ -107,7 +107,7 @@ pub(super) fn diagnose<'a>(
         && worded[0].suspect.kind != SuspectKind::Login;
     if world.has_recovered_in_pause(service) {
         let finish = Command::FinishUpdate(service.name.clone());
-        attribution.remedy = Some(step("its new tasks work now, so finish the update", finish).into());
+        attribution.remedy = Some(step("the new tasks work now, so finish the update", finish).into());
     } else if is_wrong || trouble.health.state == HealthState::Updating {
         let chosen = worded.iter().find(|worded| !is_by_deploy || worded.suspect.kind == SuspectKind::Deploy);
         attribution.remedy = chosen.map(|worded| for_member(world, service, worded.remedy.clone()));
@@ -140,7 +140,7 @@ fn for_member(world: &World, service: &Service, remedy: Remedy) -> Remedy {
     }
     if remedy.only_reads_log() && has_new_image && is_broken() {
         let rollback = Command::rollback(&GroupKey::of(service).to_string());
-        return step("if that began with its image, go back", rollback).into();
+        return step("if the problem began with the new image, roll back", rollback).into();
     }
     with_peers(world, remedy)
 }
@@ -174,7 +174,7 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
     let victims = causes(world).nodes.get(&node.id)?;
     let (mut found, _) = diagnose(world, facts, world.services.get(victims.first()?)?)?;
     found.suspects.retain(|suspect| suspect.subject == node.hostname);
-    let symptom = format!("tasks of {} fail on it", counted(victims.len(), "service"));
+    let symptom = format!("tasks of {} are failing on this node", counted(victims.len(), "service"));
     Some(Diagnosis {
         is_wrong: true,
         symptom,

@@ -56,10 +56,10 @@ fn problem(world: &World, service: &Service, health: &Health) -> Option<Symptom>
     }
     let is_failing = matches!(health.state, HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting);
     let text = match health.state {
-        HealthState::Paused => "Docker paused its rollout when a new task ended".to_owned(),
+        HealthState::Paused => "Docker paused the update because a new task stopped".to_owned(),
         HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
         _ if !is_failing => return None,
-        _ if world.knows_history(&service.id) => "tasks keep ending, without an error of their own".to_owned(),
+        _ if world.knows_history(&service.id) => "tasks keep exiting without reporting an error".to_owned(),
         _ => "tasks keep exiting; loading their errors …".to_owned(),
     };
     Some(Symptom { text, waits: health.state == HealthState::Pending, ..Symptom::default() })
@@ -125,8 +125,8 @@ fn node_down(world: &World, service: &Service) -> Symptom {
     let tasks = world.tasks(&service.id);
     let waiting = tasks.iter().filter(|task| task.desired == TaskState::Running && !task.error.is_empty());
     let newest = waiting.max_by_key(|task| task.created);
-    let then = newest.map_or("the state of its tasks there is not known".to_owned(), |task| {
-        format!("the replacement is pending: {}", clean(&task.error))
+    let then = newest.map_or("the state of the tasks there is unknown".to_owned(), |task| {
+        format!("the replacement task is pending: {}", clean(&task.error))
     });
     let text = format!("{} down; {then}", are(&hosts_down(world, service)));
     Symptom { text, brief: String::new(), waits: false, at: None }
@@ -145,7 +145,7 @@ fn hosts_down(world: &World, service: &Service) -> Vec<String> {
 
 fn are(hosts: &[String]) -> String {
     match hosts {
-        [] => "its node is".to_owned(),
+        [] => "the node is".to_owned(),
         [one] => format!("{one} is"),
         many => format!("{} are", many.join(", ")),
     }
@@ -190,19 +190,20 @@ pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
         on_node(world, task.node.as_ref(), short_error(&task.error, &task.image))
     };
     let has_recovered = health.has_recovered() || (trouble.is_replaced && health.state == HealthState::Ok);
-    let when = if !trouble.is_replaced {
-        "lately".to_owned()
+    let tasks = counted(trouble.failures.len(), "task");
+    let what = if !trouble.is_replaced {
+        format!("{tasks} failed recently")
     } else if same(&task.image, service.image()) {
-        "with earlier settings".to_owned()
+        format!("{tasks} failed before the settings were changed")
     } else {
-        format!("with the earlier image {}", apart(&task.image, service.image()).0)
+        format!("{tasks} failed before image {} was replaced", apart(&task.image, service.image()).0)
     };
     let lead = match (health.is_up_again(), has_recovered) {
         (true, _) => "too early to tell; ",
         (false, true) => "recovered; ",
         (false, false) => "",
     };
-    format!("{lead}{} failed {when}: {}", counted(trouble.failures.len(), "task"), end.trim_start_matches("task: "))
+    format!("{lead}{what}: {}", end.trim_start_matches("task: "))
 }
 
 #[cfg(test)]

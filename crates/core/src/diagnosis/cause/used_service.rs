@@ -43,7 +43,7 @@ impl<'a> UsedService<'a> {
             (_, Some(service)) => Remedy::for_root(service, self.undo),
             (Event::Removed, None) => advice(format!("deploy {name} again")).into(),
             (_, None) => {
-                advice("if that service was removed, deploy it again; otherwise correct the name or the networks")
+                advice(format!("deploy {name} again if it was removed; otherwise correct the name or the networks"))
                     .into()
             }
         }
@@ -58,8 +58,8 @@ impl<'a> UsedService<'a> {
             Event::Fails => format!("{name} is down"),
             Event::ScaledToZero => format!("{name} was scaled to 0"),
             Event::Removed => format!("{name} was removed"),
-            Event::Absent => format!("no service answers to {name} in its networks"),
-            Event::LogsErrors => format!("{name} has logged errors since the same time"),
+            Event::Absent => format!("no service on its networks is named \"{name}\""),
+            Event::LogsErrors => format!("{name} began to log errors at the same time"),
         }
     }
 }

@@ -4,6 +4,7 @@ use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
 use super::used_service::{Event, UsedService};
 use crate::diagnosis::cause::causes;
+use crate::diagnosis::placement::has_rejoined;
 use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Deploy;
@@ -53,10 +54,10 @@ impl Worded {
 }
 
 pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
-    let look = format!("look at the disk, network and engine log of {}", node.hostname);
+    let look = format!("check the disk, network and Docker daemon log of {}", node.hostname);
     match node.availability {
         Availability::Active if can_move => step(
-            "keep new tasks off it, and look at its disk, network and engine log",
+            "keep new tasks off the node, and check its disk, network and Docker daemon log",
             Command::PauseNode(node.hostname.clone()),
         ),
         Availability::Active => advice(look),
@@ -67,26 +68,28 @@ pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
 /// Says what speaks against a suspect that is a change.
 pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
     Some(match (&suspect.cause, suspect.objection?) {
-        (Cause::Service(used), Objection::WorksForOthers) => format!("{} changed, but works for others", used.name),
+        (Cause::Service(used), Objection::WorksForOthers) => {
+            format!("{} changed, but works for other services", used.name)
+        }
         (Cause::Service(used), Objection::OthersUnread) => {
-            format!("{} changed, but its other clients run; their logs were not read", used.name)
+            format!("{} changed, but its other clients are running (their logs were not read)", used.name)
         }
         (Cause::Service(_), _)
         | (_, Objection::WasRepair | Objection::OthersUnread | Objection::EndedInRollout | Objection::RolledBack) => {
             return None;
         }
-        (_, Objection::HasEnded) => "what its failed tasks lacked is there again".to_owned(),
+        (_, Objection::HasEnded) => "what the failed tasks were missing is available again".to_owned(),
         (_, Objection::UnprovenImage) => {
-            "it got a new image shortly before its last edit, and that image is not known to have worked".to_owned()
+            "the image changed shortly before the last edit, and the new image is not known to have worked".to_owned()
         }
         (_, Objection::RanWell(time)) => {
-            format!("the first known failure came {} after its last deploy, so the two may be unrelated", span(time))
+            format!("the first known failure came {} after the last deploy, so the two may be unrelated", span(time))
         }
-        (_, Objection::PassedMonitor) => "Docker completed its last deploy without a failure".to_owned(),
-        (_, Objection::WorksForOthers) => "its revision works in other tasks".to_owned(),
-        (_, Objection::OtherHost) => "its error is about another host".to_owned(),
-        (_, Objection::TroubleIsOlder) => "it was failing before its last deploy".to_owned(),
-        (_, Objection::Rival) => "it changed together with a service that it uses".to_owned(),
+        (_, Objection::PassedMonitor) => "Docker completed the last deploy without a failure".to_owned(),
+        (_, Objection::WorksForOthers) => "the same revision works in other tasks".to_owned(),
+        (_, Objection::OtherHost) => "the error refers to another host".to_owned(),
+        (_, Objection::TroubleIsOlder) => "the service was already failing before the last deploy".to_owned(),
+        (_, Objection::Rival) => "the service changed at the same time as a service it depends on".to_owned(),
     })
 }
 
@@ -100,8 +103,10 @@ impl Trouble<'_> {
         let (is, does, has) = if self.is_over() { ("was", "did", "had") } else { ("is", "does", "has") };
         match suspect.cause {
             Cause::Deploy(ref deploy) => self.own_deploy(deploy, suspect.link),
-            Cause::FirstDeploy => Worded::new(SuspectKind::Deploy, name, "its own spec or image", self.read_log())
-                .because("It has failed from its first task."),
+            Cause::FirstDeploy => {
+                Worded::new(SuspectKind::Deploy, name, "the service's spec or image", self.read_log())
+                    .because("The service has failed since its first task.")
+            }
             Cause::FailedRollback { newer, older } => {
                 let (newer, older) = apart(newer, older);
                 Worded::new(SuspectKind::Deploy, name, CONVERTED_DATA, advice(AFTER_CONVERSION))
@@ -110,18 +115,19 @@ impl Trouble<'_> {
             Cause::EarlierRevision => {
                 let other = self.failures.first().filter(|task| !same(&task.image, self.service.image()));
                 let text = other.map_or_else(
-                    || "its earlier revision".to_owned(),
-                    |task| format!("its revision with {}", clean(&short(&task.image))),
+                    || "an earlier revision".to_owned(),
+                    |task| format!("the revision with {}", clean(&short(&task.image))),
                 );
-                Worded::new(SuspectKind::Deploy, name, text, self.read_log()).because("That has since been replaced.")
+                Worded::new(SuspectKind::Deploy, name, text, self.read_log())
+                    .because("That revision has since been replaced.")
             }
             Cause::PausedBy(node) => {
-                let text = format!("Docker paused the rollout when a new task had to leave {}", node.hostname);
+                let text = format!("Docker paused the update because a new task had to leave {}", node.hostname);
                 Worded::new(
                     SuspectKind::Node,
                     &node.hostname,
                     text,
-                    step("continue it", Command::FinishUpdate(name.to_owned())),
+                    step("continue the update", Command::FinishUpdate(name.to_owned())),
                 )
                 .certain(true)
             }
@@ -137,9 +143,13 @@ impl Trouble<'_> {
             Cause::NodeAway(node) => {
                 let host = &node.hostname;
                 let next = if node.state == NodeState::Ready {
-                    step("activate it, if it is ready for tasks", Command::ActivateNode(host.clone()))
+                    step("activate the node if it is ready for tasks", Command::ActivateNode(host.clone()))
+                } else if has_rejoined(self.world, node) {
+                    let text =
+                        format!("{host} has rejoined the swarm with a new ID; see why the task cannot run there");
+                    step(text, Command::WhyPending(name.to_owned()))
                 } else {
-                    advice(format!("bring {host} back"))
+                    advice(format!("bring {host} back online"))
                 };
                 Worded::new(SuspectKind::Node, host, format!("{host} is {}", node.standing()), next).certain(true)
             }
@@ -147,11 +157,13 @@ impl Trouble<'_> {
             Cause::ProgramMemory => self.full_heap(),
             Cause::Disk => {
                 let next = free_space(&on);
-                Worded::new(SuspectKind::Disk, &on, format!("a disk of {on} {is} full"), next).certain(is_certain)
+                Worded::new(SuspectKind::Disk, &on, format!("a disk on {on} {is} full"), next).certain(is_certain)
             }
             Cause::BindSource(path) => {
-                let next =
-                    advice(format!("mount or restore {path} on {on}; with a new folder it starts without its data"));
+                let next = advice(format!(
+                    "mount or restore {path} on {on}; with an empty directory, the service starts without its \
+                         data"
+                ));
                 Worded::new(SuspectKind::BindSource, path, format!("{path} {does} not exist on {on}"), next)
                     .certain(true)
             }
@@ -159,9 +171,10 @@ impl Trouble<'_> {
                 let node = self.postmortem().and_then(|found| self.world.nodes.get(found.node.as_ref()?));
                 let on = node.map_or(on.as_str(), |node| &node.hostname);
                 let how = format!(
-                    "scale it to 0, save any data in the volume, and remove the volume on {on} before you start it again"
+                    "scale the service to 0, save any data in the volume, remove the volume on {on}, then \
+                         scale back up"
                 );
-                let text = format!("{on} {has} the volume {} with other options", volume.name);
+                let text = format!("{on} {has} the volume {} with different options", volume.name);
                 // The containers of tasks that never started outlast them, and hold the volume.
                 let filter = quoted(&format!("volume={}", volume.name));
                 let command =
@@ -171,36 +184,36 @@ impl Trouble<'_> {
                     .because("A volume keeps the options that it was created with.")
             }
             Cause::Port => {
-                let next = advice(format!("stop the process that uses the port; `ss -lntup` on {on} names it"));
-                Worded::new(SuspectKind::Port, &on, format!("a port that it publishes {is} taken on {on}"), next)
+                let next = advice(format!("stop the process that uses the port; `ss -lntup` on {on} shows which one"));
+                Worded::new(SuspectKind::Port, &on, format!("a published port {is} already in use on {on}"), next)
                     .certain(true)
             }
             Cause::Image => self.image(facts, &on),
             Cause::Placement => Worded::new(
                 SuspectKind::Placement,
                 name,
-                "no node accepts its task",
-                step("see what each node lacks", Command::WhyPending(name.to_owned())),
+                "no node can run the task",
+                step("see why each node is ruled out", Command::WhyPending(name.to_owned())),
             )
             .certain(true),
             Cause::RepeatedJob => {
                 let next = step(
-                    format!("remove it; {}", Surplus::REMEDY),
+                    format!("remove the job; {}", Surplus::REMEDY),
                     Command::Line(format!("docker service rm {}", quoted(name))),
                 );
                 Worded::new(SuspectKind::Restarts, name, Surplus::CAUSE, next)
-                    .because("That is a fault of Docker's (moby#53632).")
+                    .because("This is a Docker bug (moby#53632).")
             }
             Cause::NotRestarted => {
                 let condition = &self.service.restart;
                 let text = format!(
-                    "with the restart condition {condition}, Docker does not replace a task that has ended like this"
+                    "with the restart condition {condition}, Docker does not replace a task that exits this way"
                 );
                 let may_be_job = Workload::of_spec(self.service).is_none() && Database::server(self.service).is_none();
                 let what = if may_be_job {
-                    "if it is a job, label it `pinnace.workload=job`; otherwise start it again"
+                    "if the service is a job, label it `pinnace.workload=job`; otherwise restart it"
                 } else {
-                    "start it again"
+                    "restart the service"
                 };
                 Worded::new(
                     SuspectKind::Restarts,
@@ -209,16 +222,16 @@ impl Trouble<'_> {
                     step(what, Command::Redeploy(name.to_owned(), Vec::new())),
                 )
                 .certain(true)
-                .because("With the condition `any`, Docker restarts a service however it ends.")
+                .because("With the condition `any`, Docker restarts a task after every exit.")
             }
             Cause::RestartsUsedUp(attempts) => {
                 let text =
-                    format!("its restarts are used up (max_attempts {attempts}), so Docker starts no more tasks");
+                    format!("the restart limit is reached (max_attempts {attempts}), so Docker starts no more tasks");
                 Worded::new(
                     SuspectKind::Restarts,
                     name,
                     text,
-                    step("once it can work, start it again", Command::Redeploy(name.to_owned(), Vec::new())),
+                    step("fix the cause, then restart the service", Command::Redeploy(name.to_owned(), Vec::new())),
                 )
                 .certain(true)
             }
@@ -229,15 +242,15 @@ impl Trouble<'_> {
         let mut reasons: Vec<String> =
             suspects.iter().filter_map(doubt).take(2).map(|doubt| statement(&doubt)).collect();
         if reasons.is_empty() && self.began.is_forgotten && !self.failures.is_empty() {
-            reasons.push("Docker no longer shows when the trouble began.".to_owned());
+            reasons.push("Docker's task history no longer shows when the failures began.".to_owned());
         }
         let name = &self.service.name;
         let next = if suspects.iter().any(|suspect| suspect.objection == Some(Objection::UnprovenImage)) {
-            step("choose a revision from before both", Command::Revisions(name.clone())).into()
+            step("choose a revision from before both changes", Command::Revisions(name.clone())).into()
         } else {
             self.read_log()
         };
-        Worded::new(SuspectKind::Unknown, "", "not known", next).because(reasons.join(" "))
+        Worded::new(SuspectKind::Unknown, "", "unknown", next).because(reasons.join(" "))
     }
 
     fn read_log(&self) -> Remedy {
@@ -254,19 +267,20 @@ impl Trouble<'_> {
         let built: Vec<String> = built.iter().map(ToString::to_string).collect();
         let build = advice(format!("build the image for {needed}"));
         if built.is_empty() || built.iter().any(|platform| platform.starts_with(&needed)) {
-            let text = format!("the program in its image is not built for {needed}, the platform of {on}");
+            let text = format!("the program in the image is not built for {needed}, the platform of {on}");
             return Worded::new(SuspectKind::Image, image, text, build)
                 .because("A script without a `#!` line gives the same error.");
         }
-        let text = format!("its image is built for {}, but the platform of {on} is {needed}", join_names(&built, 3));
+        let text = format!("the image is built for {}, but the platform of {on} is {needed}", join_names(&built, 3));
         Worded::new(SuspectKind::Image, image, text, build).certain(true)
     }
 
     fn before_the_trouble(&self, at: Time) -> String {
         if !self.began.may_follow(at) {
-            return "after the trouble began".to_owned();
+            return "after the failures began".to_owned();
         }
-        let failure = if self.began.is_forgotten { "oldest failure that Docker still has" } else { "trouble began" };
+        let failure =
+            if self.began.is_forgotten { "oldest failure in Docker's task history" } else { "failures began" };
         let time = self.began.at.since(at);
         format!("{} before the {failure}", if time.as_secs() == 0 { "just".to_owned() } else { span(time) })
     }
@@ -274,8 +288,8 @@ impl Trouble<'_> {
     fn full_heap(&self) -> Worded {
         let outer = self.service.memory_limit.map(|limit| format!(", within the service's {}", memory(limit)));
         let next = advice(format!("raise the program's own limit, such as its heap size{}", outer.unwrap_or_default()));
-        Worded::new(SuspectKind::Memory, &self.service.name, "it ran out of memory", next)
-            .because("The program said so itself, and the kernel did not kill it.")
+        Worded::new(SuspectKind::Memory, &self.service.name, "the program ran out of memory", next)
+            .because("The program reported this itself; the kernel did not kill it.")
     }
 
     fn lack_of_memory(&self, is_certain: bool, on: &str) -> Worded {
@@ -284,15 +298,15 @@ impl Trouble<'_> {
             Some(limit) => (format!(" (limit {})", memory(limit)), double_memory(self.service, limit)),
             None => (
                 " (no limit)".to_owned(),
-                advice(format!("look at the program's own limit, and at what else uses memory on {on}")),
+                advice(format!("check the program's own memory limit, and what else uses memory on {on}")),
             ),
         };
         // Another revision may have had another limit.
-        let text = format!("it ran out of memory{}", if self.is_replaced { "" } else { &limit });
+        let text = format!("the container ran out of memory{}", if self.is_replaced { "" } else { &limit });
         Worded::new(SuspectKind::Memory, name, text, next).certain(is_certain).because(if is_certain {
-            "The kernel killed its container for that.".to_owned()
+            "The kernel killed the container.".to_owned()
         } else {
-            format!("`dmesg` on {on} shows whether the kernel killed it.")
+            format!("`dmesg` on {on} shows whether the kernel killed the container.")
         })
     }
 
@@ -301,21 +315,21 @@ impl Trouble<'_> {
         let (what, next) = if self.is_taken_back {
             ("the update", self.read_log())
         } else if self.service.rollback().is_some() {
-            ("its rollback", step("choose another revision", Command::Revisions(name.clone())).into())
+            ("the rollback", step("choose another revision", Command::Revisions(name.clone())).into())
         } else {
-            ("its own deploy", Remedy::RollBack(self.service.id.clone()))
+            ("the last deploy", Remedy::RollBack(self.service.id.clone()))
         };
         Worded::new(SuspectKind::Deploy, name, format!("{what}{}", deploy.describe(", which changed")), next).because(
             match link {
-                Some(Link::NamedEdit) => "The error points to what it changed.",
-                Some(Link::Defect) => "Every task of that revision runs into such an error.",
+                Some(Link::NamedEdit) => "The error matches that change.",
+                Some(Link::Defect) => "Every task of that revision hits an error of this kind.",
                 Some(Link::ExplainsEngineError) => "The new image runs out of memory.",
                 _ if self.is_broken_member() && self.has_never_started() => "PostgreSQL has not started since then.",
                 _ if self.is_broken_member() => "Replication has not been seen to work since then.",
                 _ if self.crash_times().any(|time| time >= FIRST_FAILURE) => {
-                    "Since then, each task has ended after a while."
+                    "Since then, each task has exited after running for a while."
                 }
-                _ => "Tasks failed right after it.",
+                _ => "Tasks began to fail right afterwards.",
             },
         )
     }
@@ -324,20 +338,21 @@ impl Trouble<'_> {
         let (name, own) = (used.name, &self.service.name);
         let stays_down = self.health.gave_up.is_some() || self.health.is_left_down;
         let next = if stays_down && used.event.is_change() && used.undo.is_none() {
-            step(format!("start it again once {name} works"), Command::Redeploy(own.clone(), Vec::new())).into()
+            step(format!("restart {own} once {name} works"), Command::Redeploy(own.clone(), Vec::new())).into()
         } else {
             used.remedy()
         };
         let link = match link {
-            _ if !used.through.is_empty() => format!("{own} uses it through {}.", used.through.join(" and ")),
+            _ if !used.through.is_empty() => format!("{own} depends on {name} through {}.", used.through.join(" and ")),
             Some(Link::Used) if used.fails_others => {
-                format!("The spec of {own} names it, and another of its clients has connection errors.")
+                format!("The spec of {own} refers to {name}, and another client of {name} has connection errors.")
             }
-            Some(Link::Used) => format!("The spec of {own} names it."),
-            _ => "The error points to it.".to_owned(),
+            Some(Link::Used) => format!("The spec of {own} refers to {name}."),
+            _ if matches!(used.event, Event::Absent) => "The error mentions that name.".to_owned(),
+            _ => format!("The error points to {name}."),
         };
         let at = used.at.filter(|_| !matches!(used.event, Event::Returned));
-        let when = at.map(|at| format!("That was {}. ", self.before_the_trouble(at))).unwrap_or_default();
+        let when = at.map(|at| format!("That happened {}. ", self.before_the_trouble(at))).unwrap_or_default();
         Worded::new(SuspectKind::Service, name, used.describe(), next).because(when + &link)
     }
 
@@ -376,7 +391,7 @@ impl Trouble<'_> {
             Command::Redeploy(name.clone(), flags)
         };
         let send = |text: &str| step(text, renew.clone());
-        let look = advice(format!("on {on}, check the engine's log, the disk, and the connection to {host}"));
+        let look = advice(format!("on {on}, check the Docker daemon log, the disk, and the connection to {host}"));
         let nodes = self.failures.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
         let proof = facts.why_unpullable(image, nodes).filter(|why| *why != LookupError::NotFound);
         match facts.image(image) {
@@ -386,13 +401,16 @@ impl Trouble<'_> {
                 Worded::new(SuspectKind::Image, image, text, advice(why.hint(&host).to_string())).certain(true)
             }
             Fact::Known { .. } if facts.exists(&FactQuery::Public(image.to_owned())).known() == Some(&false) => {
-                let text = format!("{host} requires a login, and the service has no credentials that work");
-                Worded::new(SuspectKind::Login, &host, text, send("give it yours"))
-                    .because("Your own login can pull the image.")
+                let text = format!("{host} requires credentials, and the service has none that work");
+                Worded::new(SuspectKind::Login, &host, text, send("send the service your registry credentials"))
+                    .because("Your own credentials can pull the image.")
             }
-            Fact::Known { .. } => {
-                Worded::new(SuspectKind::Image, image, format!("{host} has it, but {on} could not pull it"), look)
-            }
+            Fact::Known { .. } => Worded::new(
+                SuspectKind::Image,
+                image,
+                format!("{host} has the image, but {on} could not pull it"),
+                look,
+            ),
             Fact::Failed { why: why @ LookupError::NotFound, .. } => {
                 let text = format!("{}, so no node can pull it", why.sentence(&host, "such image"));
                 let next = if image.contains('@') {
@@ -401,7 +419,7 @@ impl Trouble<'_> {
                         Command::Redeploy(name.clone(), vec![Flag::Newest]),
                     )
                 } else {
-                    advice("push the image, or pin one that exists")
+                    advice("push the image, or update the service to an image that exists")
                 };
                 Worded::new(SuspectKind::Image, image, text, next).certain(true)
             }

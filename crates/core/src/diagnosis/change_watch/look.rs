@@ -16,7 +16,7 @@ use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weig
 use crate::timeline::limits::{LONGEST_CONFIRMATION, SETTLED, SLACK, USUAL_START};
 use crate::world::{RunningLog, UnknownHost, World};
 
-pub(super) const WAITS_FOR_END: &str = "waiting to see whether its errors have stopped";
+pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
 
 pub(super) enum Ruling {
     /// With what the watch waits for.
@@ -207,27 +207,33 @@ impl<'a> Look<'a> {
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
         let is_new = if self.has_new_tasks { is_since_deploy } else { Some(since) >= self.change.began };
         let serves_others = sum.has_served(Period::since(since.after(SLACK)));
-        is_new.then(|| Harm::Refusals { text: format!("it {}", describe_stopped(stopped)), serves_others })
+        is_new.then(|| Harm::Refusals { text: format!("the service {}", describe_stopped(stopped)), serves_others })
     }
 
     /// Says whether the former error has stopped, for a service that has not logged it lately.
     pub(super) fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
         let after = sum.stretch_after(former);
         let (end, text) = if let Some(why) = describe_unread(self.world, self.service).filter(|_| !sum.is_empty()) {
-            (RepairEnd::Unknown, format!("it is not known whether its errors have stopped; its log was {why}"))
+            (RepairEnd::Unknown, format!("cannot tell whether the errors have stopped; the log was {why}"))
         } else if former.would_show(after) {
             let figures = match former.requests.zip(after.requests) {
-                Some((then, now)) => format!("0 of {} requests fail, {} of {} before", now.all, then.failed, then.all),
-                None => format!("none in {}; before, {}", span(after.duration), former.describe_rate()),
+                Some((then, now)) => {
+                    format!("0 of {} requests fail now; {} of {} failed before", now.all, then.failed, then.all)
+                }
+                None => format!("none in {}; previously {}", span(after.duration), former.describe_rate()),
             };
-            (RepairEnd::Helped, format!("its errors have stopped: {figures}"))
+            (RepairEnd::Helped, format!("the errors have stopped: {figures}"))
         } else {
             let figures = match after.requests {
-                Some(now) if now.all == 0 => "no request came for the paths that failed".to_owned(),
-                Some(now) => format!("only {} came for the paths that failed", counted(now.all, "request")),
-                None => format!("none in {}, but they came only {}", span(after.duration), former.describe_rate()),
+                Some(now) if now.all == 0 => "no requests yet to the paths that failed".to_owned(),
+                Some(now) => format!("only {} so far to the paths that failed", counted(now.all, "request")),
+                None => format!(
+                    "none in {}, but they previously occurred only {}",
+                    span(after.duration),
+                    former.describe_rate()
+                ),
             };
-            (RepairEnd::Unknown, format!("it is too early to tell whether its errors have stopped: {figures}"))
+            (RepairEnd::Unknown, format!("too early to tell whether the errors have stopped: {figures}"))
         };
         Repair { end, text: clean(&text) }
     }
@@ -235,8 +241,11 @@ impl<'a> Look<'a> {
 
 /// Says that a service still logs errors after a repair. `is_certain` is unset if the watch could not wait for that to be confirmed.
 pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: bool) -> Repair {
-    let what =
-        if error.is_like(former) { "its errors go on, so that was not the cause" } else { "it now logs another error" };
+    let what = if error.is_like(former) {
+        "the errors continue, so this change did not fix them"
+    } else {
+        "now logs a different error"
+    };
     Repair {
         end: if is_certain { RepairEnd::Failed } else { RepairEnd::Unknown },
         text: clean(&format!("{what}: {}", error.words.message)),

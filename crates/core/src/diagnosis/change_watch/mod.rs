@@ -142,7 +142,7 @@ impl ChangeWatch {
             let look = Look { may_wait, prompted_change, ..look };
             let ruling = match tasks::judge(&look) {
                 Some(ruling) => ruling,
-                None if look.may_yet_miss_server() => Ruling::wait("waiting to see whether it keeps working"),
+                None if look.may_yet_miss_server() => Ruling::wait("waiting to see whether the service keeps working"),
                 None if watch.has_new_tasks => new_tasks::judge(&look, &mut watch.sighted),
                 None => kept_tasks::judge(&look, &mut watch.sighted),
             };

@@ -28,7 +28,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
 fn unread(look: &Look<'_>) -> Option<String> {
     let is_told =
         look.change.patience == Patience::ForRequests && look.world.why_unread(look.service) != Some(Unread::Empty);
-    describe_unread(look.world, look.service).filter(|_| is_told).map(|why| format!("its log was {why}"))
+    describe_unread(look.world, look.service).filter(|_| is_told).map(|why| format!("the log was {why}"))
 }
 
 struct NewTasks<'a> {
@@ -78,7 +78,7 @@ impl NewTasks<'_> {
         let look = self.look;
         let waited = look.now.since(look.watch_began);
         if self.log.errors.iter().any(|error| self.is_open(error)) {
-            return Some(Ruling::wait("waiting to see whether an error in its log comes again"));
+            return Some(Ruling::wait("waiting to see whether a logged error repeats"));
         }
         let is_in_grace = self.attribution.error.is_some_and(|error| error.last < look.end_of_grace());
         if is_in_grace && !self.late_culprits().is_empty() {
@@ -92,7 +92,7 @@ impl NewTasks<'_> {
             return (waited < ERROR_PATIENCE && !is_proven).then(|| Ruling::wait(WAITS_FOR_END));
         }
         let awaits_requests = look.change.patience == Patience::ForRequests && waited < FIRST_REQUESTS;
-        (awaits_requests && self.lacks_requests()).then(|| Ruling::wait("waiting for requests to its new tasks"))
+        (awaits_requests && self.lacks_requests()).then(|| Ruling::wait("waiting for requests to the new tasks"))
     }
 
     /// True if an error may yet decide the outcome.
@@ -167,10 +167,10 @@ impl NewTasks<'_> {
         }
 
         let lesser = log.errors.first().filter(|error| error.goes_on() && self.is_new(error)).and_then(describe_lesser);
-        effect.warnings.extend(lesser.map(|lesser| format!("its new tasks log {lesser}")));
+        effect.warnings.extend(lesser.map(|lesser| format!("the new tasks log {lesser}")));
         let stopped =
             stopped_work(look.world, look.service).filter(|_| !matches!(effect.harm, Some(Harm::Refusals { .. })));
-        effect.warnings.extend(stopped.map(|stopped| format!("it {}", describe_stopped(stopped))));
+        effect.warnings.extend(stopped.map(|stopped| format!("the service {}", describe_stopped(stopped))));
         effect.warnings.extend(unread(look));
         effect
     }
@@ -203,11 +203,11 @@ impl NewTasks<'_> {
         let Self { look, log, .. } = *self;
         let requests = self.sum.visits(Period::since(look.now.before(SPAN)));
         // The count includes the tasks that a drain has left in place.
-        let answered = format!("its tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
+        let answered = format!("the tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
         if requests.failed > 0 && why_failures_pass(log).is_none() {
             let is_older =
                 log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);
-            effect.warnings.push(if is_older { answered + "; the old tasks failed requests too" } else { answered });
+            effect.warnings.push(if is_older { answered + "; requests to the old tasks failed too" } else { answered });
         } else if let Some(error) = self.attribution.error.filter(|error| ErrorOnset::of(error) == ErrorOnset::Older) {
             effect.warnings.push(still_failing(&error.words.message));
         } else if requests.all > 0 && effect.repair.is_none() && stopped_work(look.world, look.service).is_none() {

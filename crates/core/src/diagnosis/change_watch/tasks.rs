@@ -98,7 +98,7 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     if health.gave_up.is_some() || health.is_left_down {
         repair(RepairEnd::Failed, "still down, because Docker does not restart it".to_owned())
     } else if is_down_since(look, health, look.end_of_repair()) {
-        repair(RepairEnd::Failed, format!("still failing, so that was not the cause: {how}"))
+        repair(RepairEnd::Failed, format!("still failing, so this change did not fix the cause: {how}"))
     } else if look.may_wait {
         Some(look.wait_for_recovery(look.end_of_repair()))
     } else {
@@ -106,9 +106,9 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     }
 }
 
-const TOO_EARLY: &str = "it is too early to tell whether its crashes have stopped";
+const TOO_EARLY: &str = "too early to tell whether the crashes have stopped";
 
 fn describe_failure(look: &Look<'_>, health: &Health) -> String {
     let logged = crash_error(look.world, look.service).map(|words| words.message.as_str());
-    clean(logged.unwrap_or_else(|| if health.state.is_trouble() { health.label() } else { "its task has restarted" }))
+    clean(logged.unwrap_or_else(|| if health.state.is_trouble() { health.label() } else { "a task has restarted" }))
 }

@@ -30,7 +30,7 @@ impl Happening {
         Self {
             at: event.at,
             text: event.sentence(),
-            beside_cause: is_cause.then(|| clean(&format!("{} changed", event.subject))),
+            beside_cause: is_cause.then(|| clean(&format!("{} was updated (the likely cause)", event.subject))),
         }
     }
 

@@ -39,7 +39,7 @@ pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blam
     facts.extend(world.unknown_hosts(client, words).into_iter().filter_map(|host| match host {
         UnknownHost::Outside(name) if !names_service => Some(format!("{name} is outside the swarm")),
         UnknownHost::Missing(name) if !blamed.suspects_server(name) => {
-            Some(format!("no service answers to {name} in its networks"))
+            Some(format!("no service on its networks is named \"{name}\""))
         }
         _ => None,
     }));
@@ -58,7 +58,7 @@ fn describe_address(world: &World, client: &Service, words: &LastWords, ip: Ipv4
     match words.owners.get(&ip) {
         Some(Some(_)) => None,
         Some(None) => {
-            Some(format!("no service or running task in its network has the address {ip}; it may have kept an old one"))
+            Some(format!("no service or running task on its networks has the address {ip}, which may be out of date"))
         }
         // The address may have been left out of the error's message.
         None => (!words.message.contains(&text)).then(|| format!("the failing calls go to {ip}")),
@@ -77,26 +77,21 @@ fn describe_server(
     let (name, health) = (&server.name, world.health(&server.id)?);
     let mut fact = match call.filter(|call| !call.from.is_empty()) {
         _ if health.state != HealthState::Ok => {
-            format!(
-                "the error names {name}, which is {}, with {}/{} tasks",
-                health.label(),
-                health.running,
-                health.desired
-            )
+            format!("the error mentions {name} ({}, {}/{} tasks)", health.label(), health.running, health.desired)
         }
         Some(call) => format!("the failing calls go from {} to {name} on {}", listed(&call.from), listed(&call.to)),
-        None => format!("the error names {name}, which runs on {}", nodes(server)),
+        None => format!("the error mentions {name}, which runs on {}", nodes(server)),
     };
     let is_frequent = world.recurring_error(&client.id).is_some_and(|error| error.count >= TELLING_COUNT);
     if let Some(call) = call.filter(|call| is_frequent && !call.spared.is_empty()) {
-        fact = format!("{fact}, and not to its tasks on {}", listed(&call.spared));
+        fact = format!("{fact}, but not to the tasks on {}", listed(&call.spared));
     }
     let runs = |other: &&Service| other.id != client.id && world.state(&other.id) == HealthState::Ok;
     Some(match world.clients_of(server).take(NEIGHBOURS).find(runs) {
         Some(other) if world.recurring_error(&other.id).is_some() => {
-            format!("{fact}; {} uses it too, and logs errors", other.name)
+            format!("{fact}; {} also uses {name}, and logs errors", other.name)
         }
-        Some(other) => format!("{fact}; {} uses it too, and runs on {}", other.name, nodes(other)),
+        Some(other) => format!("{fact}; {} also uses {name}, and runs on {}", other.name, nodes(other)),
         None => fact,
     })
 }

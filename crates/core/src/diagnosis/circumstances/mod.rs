@@ -139,7 +139,7 @@ impl Circumstances {
         // How far back the events reach matters only where something needs an explanation, and no event offers one.
         if self.events.is_empty() && with_cause && (self.recurring_error.is_some() || self.places.is_some()) {
             lines.extend(
-                self.known_since.map(|at| format!("(changes more than {} ago are not known)", age(now.since(at)))),
+                self.known_since.map(|at| format!("(changes from more than {} ago are unknown)", age(now.since(at)))),
             );
         }
         lines
@@ -210,8 +210,8 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
     working.retain(|task| task.node.as_ref().is_some_and(|node| !failing.contains(node)));
 
     let works =
-        if working.is_empty() { String::new() } else { format!(", and works on {}", world.host_names(&working)) };
-    (!failing.is_empty()).then(|| format!("it failed on {}{works}", world.host_names(&trouble.failures)))
+        if working.is_empty() { String::new() } else { format!(", but work on {}", world.host_names(&working)) };
+    (!failing.is_empty()).then(|| format!("the tasks failed on {}{works}", world.host_names(&trouble.failures)))
 }
 
 /// Says that only its tasks on some nodes log an error.
@@ -220,14 +220,14 @@ fn error_places(world: &World, service: &Service, error: &LoggedError) -> Option
     without.retain(|task| with.iter().all(|other| other.node != task.node));
     let [on, not_on] = [&with, &without].map(|tasks| world.host_names(tasks));
     (error.count >= TELLING_COUNT && !with.is_empty() && !without.is_empty())
-        .then(|| format!("it logs this error on {on}, and not on {not_on}"))
+        .then(|| format!("this error is logged on {on}, but not on {not_on}"))
 }
 
 fn constraints(trouble: &Trouble<'_>) -> Option<String> {
     let is_unplaced =
         trouble.world.tasks(&trouble.service.id).iter().any(|task| task.is_unplaced() && !task.is_stopping());
     let rules = &trouble.service.constraints;
-    (is_unplaced && !rules.is_empty()).then(|| format!("it needs a node with {}", rules.join(", ")))
+    (is_unplaced && !rules.is_empty()).then(|| format!("the service needs a node with {}", rules.join(", ")))
 }
 
 /// Describes a health check that has never passed. Only its output shows whether more time for the start would help.
@@ -245,12 +245,12 @@ fn slow_check(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
     let may_be_slow = !trouble.began.is_forgotten && trouble.topic() == Topic::NoError;
     let advice = match checked.and_then(|checkup| checkup.fault) {
         Some(CheckFault::TimedOut) => "; each run of the check takes longer than its `timeout`",
-        Some(CheckFault::CannotRun) => "; the command of the check cannot be run",
+        Some(CheckFault::CannotRun) => "; the check's command cannot be run",
         Some(CheckFault::Failed) if may_be_slow => "; a slow start needs a longer `start_period`",
         _ => "",
     };
-    let verb = if trouble.began.is_forgotten { "does not pass" } else { "never passed" };
-    Some(format!("its health check {verb} in the {} that it allows{advice}", span(allowed)))
+    let verb = if trouble.began.is_forgotten { "does not pass" } else { "did not pass" };
+    Some(format!("the health check {verb} within the allowed {}{advice}", span(allowed)))
 }
 
 fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
@@ -258,8 +258,10 @@ fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
     digest_of(image).filter(|_| facts.is_gone(image))?;
     let tag = without_digest(image);
     let now = match facts.image(tag).known() {
-        Some(found) => format!("; its tag now names {}", image_at(&ImageRef::parse(tag).ok()?.pinned(&found.digest))),
-        None if facts.is_gone(tag) => ", nor its tag".to_owned(),
+        Some(found) => {
+            format!("; the tag now points to {}", image_at(&ImageRef::parse(tag).ok()?.pinned(&found.digest)))
+        }
+        None if facts.is_gone(tag) => " or its tag".to_owned(),
         None => String::new(),
     };
     Some(format!("the registry no longer has {}{now}", image_at(image)))

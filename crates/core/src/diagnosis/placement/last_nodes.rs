@@ -89,16 +89,16 @@ impl<'a> LastNodes<'a> {
         // A machine that rejoined may have been installed anew.
         let is = if self.rejoined.is_empty() { "is" } else { "is likely" };
         if !nodes.is_empty() && nodes.iter().all(|judged| self.contains(judged.node)) {
-            return Some(format!("Its data ({data}) {is} there"));
+            return Some(format!("The service's data ({data}) {is} on that node"));
         }
         let hosts: Vec<&str> =
             self.ids.iter().map(|id| hostname(world, id).unwrap_or("a node that was removed")).collect();
         let place = if hosts.is_empty() {
-            format!("It is not known which node has its data ({data})")
+            format!("The node with the service's data ({data}) is unknown")
         } else {
-            format!("Its data ({data}) {is} on {}", clean(&join_names(&hosts, NAMED)))
+            format!("The service's data ({data}) {is} on {}", clean(&join_names(&hosts, NAMED)))
         };
-        Some(format!("{place}: on any other node it would start without the data"))
+        Some(format!("{place}: on any other node, the task would start without the data"))
     }
 }
 
@@ -121,6 +121,11 @@ fn hostname<'w>(world: &'w World, node: &NodeId) -> Option<&'w str> {
         ExternalEventKind::Node { id, name, .. } if id == node => Some(name.as_str()),
         _ => None,
     })
+}
+
+/// True if the machine of a node that is down has joined the swarm again under a new id.
+pub(crate) fn has_rejoined(world: &World, node: &Node) -> bool {
+    successor(world, &node.id).is_some()
 }
 
 /// Returns the only ready node with the host name of one that is down or removed.
@@ -150,7 +155,7 @@ mod tests {
     use crate::world::Observation;
 
     const LABEL: &str = "node.labels.db==yes";
-    const WITHOUT: &str = "on any other node it would start without the data";
+    const WITHOUT: &str = "on any other node, the task would start without the data";
 
     /// Returns the remedies, each with its command, for a service with a volume whose task ran on `b`, if that is still known.
     fn advice(constraint: &str, nodes: Vec<Node>, has_history: bool) -> Vec<String> {
@@ -185,7 +190,10 @@ mod tests {
     fn a_lost_label_goes_back_to_the_node_with_the_data() {
         let nodes = vec![sample::node("a"), sample::node("b")];
         let found = advice(LABEL, nodes.clone(), true);
-        assert!(found[0].ends_with("Its data (keys) is there | pinnace node label b db=yes"), "{found:?}");
+        assert!(
+            found[0].ends_with("The service's data (keys) is on that node | pinnace node label b db=yes"),
+            "{found:?}"
+        );
         let found = advice(LABEL, nodes, false);
         assert!(found[0].contains(WITHOUT) && found[0].ends_with("NODE db=yes"), "{found:?}");
     }
@@ -200,7 +208,7 @@ mod tests {
             (LABEL, vec![sample::node("a"), drained("b")], "b ran the task last"),
         ] {
             let found = advice(constraint, nodes, true);
-            assert!(found[0].starts_with(first) && found[0].contains("is there"), "{found:?}");
+            assert!(found[0].starts_with(first) && found[0].contains("is on that node"), "{found:?}");
             assert!(found[1].contains(&format!("is on b: {WITHOUT}")), "{found:?}");
         }
     }

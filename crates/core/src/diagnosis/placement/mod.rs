@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
+pub(crate) use last_nodes::has_rejoined;
 
 use crate::diagnosis::NextStep;
 use crate::swarm::{
@@ -174,26 +175,26 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let volumes = &service.needs.cluster_volumes;
     if !volumes.is_empty() {
         let (noun, names) = (plural(volumes.len(), "cluster volume"), volumes.join(", "));
-        notes.push(format!("it mounts the {noun} {names}: which nodes can mount it is not known here"));
+        notes.push(format!("the service mounts the {noun} {names}, and pinnace cannot tell which nodes support that"));
     }
     if unread > 0 {
         let services = counted(unread, "service");
         notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));
     }
     if pending.iter().any(|reason| reason.engine.is_empty()) {
-        notes.push("the engine has not given a reason yet".to_owned());
+        notes.push("Docker has not given a reason yet".to_owned());
     }
     let by_volumes = |reason: &PendingReason| !volumes.is_empty() && reason.engine.contains("CSI volume");
     if pending.iter().any(|reason| reason.is_contradicted() && !by_volumes(reason)) {
         notes.push(
-            "the engine's reason differs from this table: the table may be older, or lack a condition that only the \
-                 engine knows"
+            "Docker's reason differs from this table: the table may be out of date, or miss a condition that \
+                 only Docker knows"
                 .to_owned(),
         );
     }
     if judged.iter().any(|judged| judged.verdict == NodeVerdict::NoTask) {
         notes.push(
-            "a global service gets no task on a node that is not active, or that its constraints exclude".to_owned(),
+            "a global service gets no task on nodes that are not active or that its constraints exclude".to_owned(),
         );
     }
 
@@ -277,8 +278,8 @@ impl PlacementInput<'_> {
 
 const REASON: &str = "no network address yet";
 
-const NOTE: &str = "a task stays in state New until it has an address in each of its networks, whatever room the \
-                               nodes have; only the leader's log says why it gets none";
+const NOTE: &str = "a task stays in state New until it has an address on each of its networks, even if nodes \
+    have room; only the Docker daemon log on the leader shows why no address is assigned";
 
 /// Proposes more addresses in the networks of a service.
 fn remedy(world: &World, service: &Service) -> NextStep {
@@ -293,7 +294,8 @@ fn remedy(world: &World, service: &Service) -> NextStep {
     };
     networks.extend(service.uses_ingress().then(|| "ingress".to_owned()));
     let text = format!(
-        "network {} likely has no free address: run fewer tasks in it, or move the service to one with a larger subnet",
+        "network {} likely has no free address: run fewer tasks on it, or move the service to a network with a \
+             larger subnet",
         networks.join(" or ")
     );
     NextStep { text, command }
@@ -479,11 +481,14 @@ mod tests {
         let refused = "no suitable node (insufficient resources on 1 node)";
         let (found, notes) = verdict(&setup, refused);
         assert_eq!(found, NodeVerdict::Unknown);
-        assert!(notes.starts_with("the engine's reason differs from this table: the table may be older"), "{notes}");
+        assert!(notes.starts_with("Docker's reason differs from this table: the table may be out of date"), "{notes}");
         setup.web.needs.cluster_volumes = vec!["pgdata".into()];
         let (found, notes) = verdict(&setup, "no suitable node (cannot fulfill requested CSI volume mounts on 1 node)");
         assert_eq!(found, NodeVerdict::Unknown);
-        assert_eq!(notes, "it mounts the cluster volume pgdata: which nodes can mount it is not known here");
+        assert_eq!(
+            notes,
+            "the service mounts the cluster volume pgdata, and pinnace cannot tell which nodes support that"
+        );
         setup.web.needs.cluster_volumes.clear();
         setup.web.needs.reserved.memory = GIB;
         // The engine counts a task of the other service, and nobody has read it yet.
@@ -491,7 +496,7 @@ mod tests {
         assert_eq!(found, NodeVerdict::Unknown);
         assert!(notes.contains("the tasks of 1 service are still loading"), "{notes}");
         setup.other.running = Some(0);
-        assert_eq!(verdict(&setup, ""), (NodeVerdict::Fits, "the engine has not given a reason yet".to_owned()));
+        assert_eq!(verdict(&setup, ""), (NodeVerdict::Fits, "Docker has not given a reason yet".to_owned()));
         setup.tasks.clear();
         setup.web.running = Some(0);
         assert_eq!(verdict(&setup, ""), (NodeVerdict::Fits, String::new()), "nothing is pending");
@@ -524,12 +529,12 @@ mod tests {
         for (set, helps) in [
         (
             &case(0) as &dyn Fn(&mut Setup),
-            "activate a: it is drained, and the task could otherwise run there | pinnace node activate a".to_owned(),
+            "activate a (drained): nothing else keeps the task from running there | pinnace node activate a".to_owned(),
         ),
-        (&|setup| setup.node.state = NodeState::Down, "bring a back: the task could otherwise run there | ".into()),
+        (&|setup| setup.node.state = NodeState::Down, "bring a back online: nothing else keeps the task from running there | ".into()),
         (
             &case(1),
-            format!("lower what the service reserves, which restarts its tasks: no node that it may use is large enough, even without other tasks | {update} --reserve-cpu CPUS web"),
+            format!("lower the service's reservation (this restarts its tasks): no eligible node is large enough, even without other tasks | {update} --reserve-cpu CPUS web"),
         ),
         (
             &|setup| {
@@ -538,19 +543,19 @@ mod tests {
                 task.reserved = Some(std::sync::Arc::new(Resources { memory: GIB, ..Resources::default() }));
                 setup.tasks.push(task);
             },
-            format!("free 512 MiB of memory on a (proxy reserves 1 GiB of memory there), or lower what the service reserves, which restarts its tasks | {update} --reserve-memory SIZE web"),
+            format!("free 512 MiB of memory on a (proxy reserves 1 GiB of memory there), or lower the service's reservation (this restarts its tasks) | {update} --reserve-memory SIZE web"),
         ),
         (&case(4), "install the log plugin gelf on a | ".into()),
-        (&case(5), "if a is meant for it, add the label disk=ssd | pinnace node label a disk=ssd".into()),
+        (&case(5), "if the service should run on a, add the label disk=ssd | pinnace node label a disk=ssd".into()),
         (
             &|setup| setup.web.constraints = vec!["node.hostname==b".into()],
-            "no node satisfies node.hostname==b: correct it, or bring back the node that it refers to | ".into(),
+            "no node satisfies node.hostname==b: correct the constraint, or bring back the node that it refers to | ".into(),
         ),
         (
             &|setup| setup.web.constraints = vec!["node.platform.arch==amd64".into()],
-            "write `node.platform.arch==x86_64` instead of `node.platform.arch==amd64`: the engine compares the text that a node reports | pinnace set web --constraint-rm node.platform.arch==amd64 --constraint-add node.platform.arch==x86_64".to_owned(),
+            "write `node.platform.arch==x86_64` instead of `node.platform.arch==amd64`: Docker compares the exact text that a node reports | pinnace set web --constraint-rm node.platform.arch==amd64 --constraint-add node.platform.arch==x86_64".to_owned(),
         ),
-        (&case(6), "pin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into()),
+        (&case(6), "use an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into()),
         (
             &|setup| {
                 setup.web.previous = Some(sample::editable_fields("r/web:1"));
@@ -561,7 +566,7 @@ mod tests {
                 setup.tasks.push(ran);
                 case(6)(setup);
             },
-            "roll back to 1: it is built for the platform of a | pinnace rollback web\npin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into(),
+            "roll back to 1, which is built for the platform of a | pinnace rollback web\nuse an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into(),
         ),
         (
             &|setup| {
@@ -569,16 +574,16 @@ mod tests {
                 setup.web.previous_placement = Some(Box::new(PlacementRules::default()));
                 setup.web.constraints = vec!["node.hostname==b".into()];
             },
-            "undo the last update: it changed what the service needs, and before it nothing refused a | pinnace rollback web --last-deploy\nno node satisfies node.hostname==b: correct it, or bring back the node that it refers to | ".to_owned(),
+            "undo the last update, which changed the service's requirements: the previous spec could run on a | pinnace rollback web --last-deploy\nno node satisfies node.hostname==b: correct the constraint, or bring back the node that it refers to | ".to_owned(),
         ),
         (&case(7), "free port 80/tcp on a: proxy uses it | ".into()),
-        (&case(8), format!("add a node, or raise its maximum of 1 task per node | {update} --replicas-max-per-node 2 web")),
+        (&case(8), format!("add a node, or raise the limit of 1 task per node | {update} --replicas-max-per-node 2 web")),
         (
             &|setup| {
                 case(0)(setup);
                 case(4)(setup);
             },
-            "a is the nearest: accepts no new tasks (drained); no log plugin `gelf` | ".into(),
+            "a is the closest match: accepts no new tasks (drained); no log plugin `gelf` | ".into(),
         ),
     ] {
         assert_eq!(text(set), helps);

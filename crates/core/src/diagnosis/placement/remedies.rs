@@ -92,7 +92,7 @@ impl<'a> RemedySearch<'a> {
         sentences.extend(self.last.describe_data(&nodes));
         for judged in nodes {
             if self.last.has_data(judged.node) && is_suspect_node(self.input.world, &judged.node.id) {
-                sentences.push(format!("But tasks fail on {}: look into that first", judged.name));
+                sentences.push(format!("However, tasks are failing on {}: investigate that first", judged.name));
             }
         }
         NextStep { text: sentences.join(". "), ..remedy }
@@ -126,8 +126,8 @@ impl<'a> RemedySearch<'a> {
         };
         let held = self.refused().find(fits)?.refusals.iter().map(|refusal| match refusal {
             Refusal::HostModePort(port) => format!("port {port}"),
-            Refusal::MaxPerNode(most) => format!("its place (max {most} per node)"),
-            _ => "the resources".to_owned(),
+            Refusal::MaxPerNode(most) => format!("its slot (max {most} per node)"),
+            _ => "its reserved resources".to_owned(),
         });
         let (held, nodes) = (held.collect::<Vec<_>>().join(" and "), names(self.refused().filter(fits))?);
         Some(step(format!("switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
@@ -166,7 +166,7 @@ impl<'a> RemedySearch<'a> {
         };
         let nodes = names(self.refused().filter(fits))?;
         let image = clean(&short(&target.editable_fields.image));
-        let text = format!("roll back to {image}: it is built for the platform of {nodes}");
+        let text = format!("roll back to {image}, which is built for the platform of {nodes}");
         Some(step(text, Command::rollback(&service.name)).on(self.refused().filter(fits)))
     }
 
@@ -182,12 +182,18 @@ impl<'a> RemedySearch<'a> {
         let also = if editable_fields.image == service.image() {
             String::new()
         } else {
-            format!(" (this also restores its image, {})", clean(&short(&editable_fields.image)))
+            format!(" (this also restores the image {})", clean(&short(&editable_fields.image)))
         };
-        Some(step(format!("undo the last update: it changed what the service needs, and before it nothing refused {nodes}{also}"
-            ),
-            Command::Rollback(service.name.clone(), vec![Flag::LastDeploy]),
-        ).on(self.refused().filter(fits)))
+        Some(
+            step(
+                format!(
+                    "undo the last update, which changed the service's requirements: the previous spec could run on \
+             {nodes}{also}"
+                ),
+                Command::Rollback(service.name.clone(), vec![Flag::LastDeploy]),
+            )
+            .on(self.refused().filter(fits)),
+        )
     }
 
     fn other_image(&self) -> Option<Advice<'a>> {
@@ -199,7 +205,7 @@ impl<'a> RemedySearch<'a> {
         let service = self.service;
         let group = GroupKey::of(service);
         let member = if group.kind == GroupKind::Service { String::new() } else { format!("{}=", member_of(service)) };
-        let text = format!("pin an image that is built for {} ({names})", platforms.join(", "));
+        let text = format!("use an image that is built for {} ({names})", platforms.join(", "));
         Some(step(text, Command::Plan(group.to_string(), vec![Flag::Pin(format!("{member}IMAGE"))])).on(nodes))
     }
 
@@ -212,7 +218,7 @@ impl<'a> RemedySearch<'a> {
         }
         let mut found = Vec::new();
         if let Some(names) = names(down.iter().copied()) {
-            let text = format!("bring {names} back: the task could otherwise run there");
+            let text = format!("bring {names} back online: nothing else keeps the task from running there");
             found.push(advice(text).on(down));
         }
         for judged in ready.into_iter().take(MOST) {
@@ -221,7 +227,7 @@ impl<'a> RemedySearch<'a> {
                 .find(|condition| condition.since().is_some());
             let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
             let why = known.unwrap_or_else(|| judged.node.standing().to_owned());
-            let text = format!("activate {}: it is {why}, and the task could otherwise run there", judged.name);
+            let text = format!("activate {} ({why}): nothing else keeps the task from running there", judged.name);
             found.push(step(text, Command::ActivateNode(node_argument(judged))).on([judged]));
         }
         found
@@ -238,7 +244,7 @@ impl<'a> RemedySearch<'a> {
         for (constraint, spelling) in &impossible {
             let Some(spelling) = spelling else { continue };
             let text = format!(
-                "write `{spelling}` instead of `{constraint}`: the engine compares the text that a node reports"
+                "write `{spelling}` instead of `{constraint}`: Docker compares the exact text that a node reports"
             );
             found.push(step(text, replace(constraint, spelling)).anywhere());
         }
@@ -246,7 +252,8 @@ impl<'a> RemedySearch<'a> {
             if let Some(node) = demanded_id(constraint).and_then(|id| self.last.rejoined.get(id))
                 && let Some(judged) = self.refused().find(|judged| judged.node.id == node.id)
             {
-                let text = format!("name the new id of {} in the constraint: it has rejoined the swarm", node.hostname);
+                let text =
+                    format!("use the new ID of {} in the constraint: the node has rejoined the swarm", node.hostname);
                 found.push(step(text, replace(constraint, &format!("node.id=={}", node.id))).on([judged]));
             }
         }
@@ -263,28 +270,30 @@ impl<'a> RemedySearch<'a> {
             let (labels, host) = (labels.join(", "), &judged.name);
             // A command that can be pasted must not guess where the data is.
             if self.last.is_data_unlocated() && self.input.world.nodes.len() > 1 {
-                let text = format!("add the label {labels} to the node that has its data");
+                let text = format!("add the label {labels} to the node that has the service's data");
                 return vec![step(text, add_to("NODE".to_owned())).anywhere()];
             }
             let text = if self.last.has_rejoined(judged.node) {
-                format!("add the label {labels} to {host}: it has rejoined the swarm, and lost its labels")
+                format!("add the label {labels} to {host}, which lost its labels when it rejoined the swarm")
             } else if self.last.contains(judged.node) {
-                format!("add the label {labels} to {host}, where the task ran last")
+                format!("add the label {labels} to {host}, where the task last ran")
             } else {
-                format!("if {host} is meant for it, add the label {labels}")
+                format!("if the service should run on {host}, add the label {labels}")
             };
             found.push(step(text, add_to(node_argument(judged))).on([judged]));
             return found;
         }
         for (constraint, _) in &impossible {
             found.push(
-                advice(format!("no node satisfies {constraint}: correct it, or bring back the node that it refers to"))
-                    .anywhere(),
+                advice(format!(
+                    "no node satisfies {constraint}: correct the constraint, or bring back the node that it refers to"
+                ))
+                .anywhere(),
             );
         }
         if found.is_empty() && self.input.world.candidates(service).is_empty() {
             let all = service.constraints.join(" and ");
-            found.push(advice(format!("no node satisfies {all} at once: correct or remove one")).anywhere());
+            found.push(advice(format!("no node satisfies {all} at once: correct or remove a constraint")).anywhere());
         }
         found
     }
@@ -312,13 +321,13 @@ impl<'a> RemedySearch<'a> {
         let options: Vec<_> = short.iter().filter_map(option).collect();
         let command = (options.len() == short.len()).then(|| docker_update(&options.join(" "), self.service));
         let (amounts, name, by) = (amounts.join(" and "), &judged.name, by.unwrap_or_default());
-        let lower = "lower what the service reserves, which restarts its tasks";
+        let lower = "lower the service's reservation (this restarts its tasks)";
         let text = if large.is_some() {
             format!("free {amounts} on {name}{by}, or {lower}")
         } else if self.refused().any(|other| is_meant(other) && self.is_large(other)) {
             format!("{lower}: {name} is too small, even without other tasks")
         } else {
-            format!("{lower}: no node that it may use is large enough, even without other tasks")
+            format!("{lower}: no eligible node is large enough, even without other tasks")
         };
         Some(NextStep { command, ..advice(text) }.on([judged]))
     }
@@ -343,13 +352,13 @@ impl<'a> RemedySearch<'a> {
         let judged = only().find(is_leaving).or_else(|| only().next())?;
         let (port, _) = users(judged).into_iter().find(|(_, id)| *id == own)?;
         let text = if is_leaving(&judged) {
-            format!("wait: its old task on {} is stopping, and has port {port} until it has ended", judged.name)
+            format!("wait: the old task on {} is stopping, and holds port {port} until it exits", judged.name)
         } else if self.takes_new_nodes() {
-            format!("add a node, or run fewer tasks: each node has port {port} only once")
+            format!("add a node, or run fewer tasks: only one task per node can publish port {port}")
         } else if only().any(|judged| self.has_old_task(judged)) {
             return None;
         } else {
-            format!("run fewer tasks: each node has port {port} only once")
+            format!("run fewer tasks: only one task per node can publish port {port}")
         };
         Some(advice(text).on(is_leaving(&judged).then_some(judged)))
     }
@@ -361,7 +370,7 @@ impl<'a> RemedySearch<'a> {
         let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
         Some(
             step(
-                format!("{add}raise its maximum of {tasks} per node"),
+                format!("{add}raise the limit of {tasks} per node"),
                 docker_update(&format!("--replicas-max-per-node {}", most + 1), service),
             )
             .anywhere(),
@@ -417,7 +426,7 @@ impl<'a> RemedySearch<'a> {
                     self.input.loads.publishers(judged.node, port).find_map(|id| self.input.world.services.get(id));
                 match by {
                     Some(by) if by.id == self.service.id && self.has_old_task(judged) => {
-                        format!("{refusal} by its own old task (start-first)")
+                        format!("{refusal} by the service's old task (start-first)")
                     }
                     Some(by) => format!("{refusal} by {}", by.name),
                     None => refusal.to_string(),
@@ -426,8 +435,11 @@ impl<'a> RemedySearch<'a> {
             _ => refusal.to_string(),
         };
         let reasons: Vec<String> = judged.refusals.iter().map(describe).collect();
-        let role =
-            if self.last.has_data(judged.node) { "ran the task last, and refuses it now" } else { "is the nearest" };
+        let role = if self.last.has_data(judged.node) {
+            "last ran the task, but cannot run it now"
+        } else {
+            "is the closest match"
+        };
         advice(format!("{} {role}: {}", judged.name, reasons.join("; "))).on([judged])
     }
 }

@@ -55,9 +55,9 @@ impl DriftAuthor {
         match self {
             Self::StackDeploy => "by `docker stack deploy`".to_owned(),
             // It owns the service, but nothing shows that it was not a person.
-            Self::ControlPlane => "by another tool, maybe the pgEdge control plane".to_owned(),
+            Self::ControlPlane => "by another tool, possibly the pgEdge control plane".to_owned(),
             Self::Change(change) => format!("by change {change}, which did not complete"),
-            Self::Engine => "by the engine, which rolled it back".to_owned(),
+            Self::Engine => "by Docker's automatic rollback".to_owned(),
             Self::ServiceRollback => "by `docker service rollback`".to_owned(),
             Self::Unknown => "by another tool".to_owned(),
         }

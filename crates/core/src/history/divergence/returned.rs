@@ -61,7 +61,7 @@ pub struct Returned {
 impl Returned {
     /// Describes it in a sentence, with the time of the rollback in the words of `when`.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
-        format!("{} is back after {}", self.what, self.decision.describe(when))
+        format!("{} is deployed again, although {}", self.what, self.decision.describe(when))
     }
 
     /// Returns what a plan stores to accept it.
@@ -242,7 +242,7 @@ impl<'a> RollbackStep<'a> {
         let parts = if revision.is_some() { self.parts() } else { Vec::new() };
         let words: Vec<&str> =
             parts.iter().map(|part| if part.key.name.is_empty() { &*part.word } else { &*part.key.name }).collect();
-        let edit = revision.as_ref().map(|_| format!("the change of {}", join_names(&words, NAMED)));
+        let edit = revision.as_ref().map(|_| format!("the change to {}", join_names(&words, NAMED)));
         let what: Vec<String> = image.map(|(out, restored)| apart(out, restored).0).into_iter().chain(edit).collect();
         Some(Returned {
             decision: self.decision(),

@@ -228,7 +228,7 @@ impl<'a> HistoryEntry<'a> {
     /// `of` gives the words that lead in what is said of a member.
     fn describe_with(&self, of: impl Fn(&str) -> String) -> String {
         let or_earlier = matches!(self, Self::Event(event) if event.may_be_earlier());
-        let earlier = if or_earlier { " (maybe earlier)" } else { "" };
+        let earlier = if or_earlier { " (possibly earlier)" } else { "" };
         match self {
             Self::Change(entry) => {
                 let orders = entry.ticket.labels.orders();
@@ -247,31 +247,33 @@ impl<'a> HistoryEntry<'a> {
                     ServiceAction::Created => format!("{}with {}", of(member), without_digest(image)),
                     ServiceAction::Edited => format!("{}{}{earlier}", of(member), describe_edits(edits)),
                     ServiceAction::Removed if image.is_empty() => format!("{}the whole service", of(member)),
-                    ServiceAction::Removed => format!("{}its image was {}{earlier}", of(member), without_digest(image)),
+                    ServiceAction::Removed => {
+                        format!("{}last image was {}{earlier}", of(member), without_digest(image))
+                    }
                 },
                 ExternalEventKind::EngineRolledBack { member, to, .. } => {
-                    format!("{}the engine rolled back to {}", of(member), short(to))
+                    format!("{}Docker rolled back to {}", of(member), short(to))
                 }
                 ExternalEventKind::Health { member, state, cause, .. } => match cause.as_str() {
                     "" if is_well(state) => format!("{}no longer needs attention{earlier}", of(member)),
-                    "" => format!("{}the cause was not known yet{earlier}", of(member)),
+                    "" => format!("{}cause unknown at the time{earlier}", of(member)),
                     cause => format!("{}{cause}{earlier}", of(member)),
                 },
                 ExternalEventKind::Registry { condition, .. } if condition == "reachable" => {
-                    "answers this machine again".to_owned()
+                    "reachable from this machine again".to_owned()
                 }
-                ExternalEventKind::Registry { cause, .. } => format!("no answer to this machine: {cause}"),
+                ExternalEventKind::Registry { cause, .. } => format!("not reachable from this machine: {cause}"),
                 ExternalEventKind::Node { condition, .. } => match condition.as_str() {
-                    "drained" => format!("gets no tasks · by {ANOTHER_TOOL}"),
+                    "drained" => format!("runs no tasks · by {ANOTHER_TOOL}"),
                     "paused" => format!("gets no new tasks · by {ANOTHER_TOOL}"),
-                    "down" => "found down".to_owned(),
+                    "down" => "seen to be down".to_owned(),
                     "promoted" => "became a manager".to_owned(),
                     "demoted" => "became a worker".to_owned(),
-                    "labelled" => "its labels were changed".to_owned(),
-                    _ => "found active again".to_owned(),
+                    "labelled" => "labels changed".to_owned(),
+                    _ => "seen to be active again".to_owned(),
                 },
             }),
-            Self::Gap(_) => "no console ran on this machine: only last edits are known".to_owned(),
+            Self::Gap(_) => "no console ran on this machine: only each service's last edit is known".to_owned(),
         }
     }
 }
@@ -279,7 +281,7 @@ impl<'a> HistoryEntry<'a> {
 /// Describes in one line what a change did. `of` gives the words that lead in what is said of a member.
 fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
     if entry.ticket.is_foreign() {
-        return "change of a newer pinnace".to_owned();
+        return "a change made by a newer pinnace version".to_owned();
     }
     let Some(record) = &entry.record else {
         return clean(&entry.ticket.labels.summary);

@@ -41,8 +41,8 @@ impl Episode<'_> {
         let services = |count| counted(count, "service");
         let trouble = match is_well_now.values().filter(|is_well| **is_well).count() {
             _ if is_well_now.is_empty() => String::new(),
-            well if well == is_well_now.len() => format!("; {} lacked tasks, all recovered", services(well)),
-            well => format!("; {} lacked tasks, {well} recovered", services(is_well_now.len())),
+            well if well == is_well_now.len() => format!("; {} lost tasks, all recovered", services(well)),
+            well => format!("; {} lost tasks, {well} recovered", services(is_well_now.len())),
         };
         let more = if deployed.is_empty() { String::new() } else { format!("; and {} more", deployed.len()) };
         format!("{trouble}{more}{}", if is_back { "; active again" } else { "" })

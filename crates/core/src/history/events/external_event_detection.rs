@@ -332,7 +332,7 @@ mod tests {
             (fresh, entries.iter().map(crate::history::HistoryEntry::describe).collect::<Vec<_>>())
         };
         let (mut logged, early) = told(&mut world);
-        assert_eq!(early, ["web: 2 (was 1) (maybe earlier)"]);
+        assert_eq!(early, ["web: 2 (was 1) (possibly earlier)"]);
         world.apply(Observation::Services(vec![dated]), sample::NOW);
         let (late, right) = told(&mut world);
         assert_eq!(right, ["web: 2 (was 1)"]);
@@ -626,12 +626,12 @@ mod tests {
         for (service, lines) in [
             (edited(&[], 10, 50), vec![]),
             // The engine does not date an update that replaces no task.
-            (edited(&[replicas(3, 0)], 10, 50), vec![(50, "scaled web: 3 replicas → 0 replicas (maybe earlier)")]),
+            (edited(&[replicas(3, 0)], 10, 50), vec![(50, "scaled web: 3 replicas → 0 replicas (possibly earlier)")]),
             (
                 started(edited(std::slice::from_ref(&environment), 10, 50), 60),
                 vec![(60, "edited web: environment (MODE)")],
             ),
-            (forced, vec![(60 - 10, "restarted web: new tasks ordered")]),
+            (forced, vec![(60 - 10, "restarted web: forced restart")]),
             (
                 image(started(edited(&[environment, replicas(1, 2)], 10, 50), 60)),
                 vec![(60, "deployed web: 1 (was 0); 1 replica → 2 replicas; environment (MODE)")],
@@ -670,7 +670,7 @@ mod tests {
     fn an_edit_while_the_connection_was_lost_has_no_time() {
         let mut world = listed(edited(&[], 10, 5000), 1000);
         world.apply(Observation::Services(vec![edited(&[replicas(3, 0)], 11, 10)]), ago(5));
-        assert_eq!(look(&mut world), said(&[(10, "scaled web: 3 replicas → 0 replicas (maybe earlier)")]));
+        assert_eq!(look(&mut world), said(&[(10, "scaled web: 3 replicas → 0 replicas (possibly earlier)")]));
     }
 
     #[test]
@@ -678,15 +678,15 @@ mod tests {
         let environment = SpecDifference::of(ENV);
         let stopped = ServiceMode::Replicated(0);
         for (before, next, line) in [
-            (ServiceMode::Replicated(3), "r/web:1", "scaled web: 3 replicas → 0 replicas (maybe earlier)"),
-            (stopped.clone(), "r/web:0", "deployed web: 0 (was 1) (maybe earlier)"),
+            (ServiceMode::Replicated(3), "r/web:1", "scaled web: 3 replicas → 0 replicas (possibly earlier)"),
+            (stopped.clone(), "r/web:0", "deployed web: 0 (was 1) (possibly earlier)"),
         ] {
             let mut world = listed(Service { mode: before, ..edited(&[], 10, 5000) }, 1000);
             let mut service = Service { mode: stopped.clone(), ..edited(std::slice::from_ref(&environment), 12, 10) };
             (service.editable_fields, service.previous) =
                 (sample::editable_fields(next), Some(sample::editable_fields(next)));
             world.apply(Observation::Services(vec![service]), ago(5));
-            assert_eq!(look(&mut world), said(&[(10, line), (10, "edited web: environment (maybe earlier)")]));
+            assert_eq!(look(&mut world), said(&[(10, line), (10, "edited web: environment (possibly earlier)")]));
         }
     }
 
@@ -701,15 +701,15 @@ mod tests {
                 service(),
                 vec![Observation::GoneServices(vec!["web-id".into()])],
                 50,
-                vec![(50, "removed web: its image was r/web:1")],
+                vec![(50, "removed web: last image was r/web:1")],
             ),
-            (service(), vec![list(vec![])], 50, vec![(50, "removed web: its image was r/web:1 (maybe earlier)")]),
+            (service(), vec![list(vec![])], 50, vec![(50, "removed web: last image was r/web:1 (possibly earlier)")]),
             // Stopped for an hour, the console reads an old event.
             (
                 service(),
                 vec![Observation::GoneServices(vec!["web-id".into()])],
                 -3600,
-                vec![(-3600, "removed web: its image was r/web:1 (maybe earlier)")],
+                vec![(-3600, "removed web: last image was r/web:1 (possibly earlier)")],
             ),
             (service(), vec![unreadable, list(vec![])], 50, vec![]),
             (service(), vec![list(vec![]), list(vec![service()])], 50, vec![]),
@@ -841,8 +841,7 @@ mod tests {
             service.previous.as_mut().unwrap().force.value = Some((nth - 1).into());
             service
         };
-        for (is_restart, line) in [(false, "edited web: environment (FOO)"), (true, "restarted web: new tasks ordered")]
-        {
+        for (is_restart, line) in [(false, "edited web: environment (FOO)"), (true, "restarted web: forced restart")] {
             let edit = |nth, seconds| if is_restart { restart(nth, seconds) } else { variable(nth, seconds) };
             let mut world = journaled(edited(&[], 10, 5000));
             let mut all = Vec::new();
@@ -871,8 +870,8 @@ mod tests {
         for (differs, force, by, line) in [
             (vec![label.clone()], 0, "likely docker stack deploy", "web: 2 (was 1)"),
             (vec![SpecDifference::of(ENV)], 0, "", "web: 2 (was 1); environment"),
-            (vec![label], 1, "", "web: 2 (was 1); new tasks ordered"),
-            (vec![], 1, "", "web: 2 (was 1); new tasks ordered"),
+            (vec![label], 1, "", "web: 2 (was 1); forced restart"),
+            (vec![], 1, "", "web: 2 (was 1); forced restart"),
         ] {
             let mut service = started(edited(&differs, 10, 50), 50);
             service.editable_fields = sample::editable_fields("r/web:2");
@@ -887,7 +886,7 @@ mod tests {
     #[test]
     fn a_service_that_was_created_again_is_not_removed_after_that() {
         let next = || Service { id: "next-id".into(), created: Some(ago(50)), previous: None, ..edited(&[], 20, 50) };
-        let lines = ["removed web: its image was r/web:1", "created web: with r/web:1"];
+        let lines = ["removed web: last image was r/web:1", "created web: with r/web:1"];
         for looks_between in [false, true] {
             let mut world = journaled(Service { created: Some(ago(5000)), ..edited(&[], 10, 5000) });
             let first = UnwatchedTime { from: None, until: ago(6000) };

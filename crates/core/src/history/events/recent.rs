@@ -40,7 +40,7 @@ impl RecentEvent<'_> {
     pub fn predicate(&self) -> String {
         clean(&match &self.what {
             Happened::Deploy(deploy) if deploy.rollback.is_some() => {
-                format!("was rolled back{}", deploy.describe(" with its"))
+                format!("was rolled back{}", deploy.describe(", which changed its"))
             }
             Happened::Deploy(deploy) => format!("changed{}", deploy.describe(" its")),
             Happened::Scaling { from, to } => format!("was scaled from {from} to {to}"),

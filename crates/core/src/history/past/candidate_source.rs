@@ -47,7 +47,7 @@ impl CandidateSource {
     pub fn describe(&self, history: &GroupHistory) -> String {
         match self {
             Self::Change(change) => format!("known from change {}", history.name_of(change)),
-            Self::EnginePrevious => "known from the engine's previous spec".to_owned(),
+            Self::EnginePrevious => "known from the service's previous spec".to_owned(),
             Self::OldTask => "known from the service's task history".to_owned(),
             Self::Seen(by) => format!("recorded by {by}"),
             Self::Release(number) => format!("kept in release {number}"),

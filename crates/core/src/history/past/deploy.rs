@@ -139,7 +139,7 @@ impl<'a> Deploy<'a> {
         let edits = describe_edits(&self.edits);
         match self.images().map(|(from, to)| apart(from, to)) {
             Some((from, to)) if self.edits.is_empty() => format!(" from {from} to {to}"),
-            Some((from, to)) => format!(" from {from} to {to}, with {edits}"),
+            Some((from, to)) => format!(" from {from} to {to}, with changes to {edits}"),
             None if self.edits.is_empty() => String::new(),
             None => format!("{lead} {edits}"),
         }

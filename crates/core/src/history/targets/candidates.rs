@@ -75,7 +75,7 @@ impl EngineCopy {
     pub fn describe(&self) -> &str {
         match self {
             Self::Unknown => "",
-            Self::Gone => "its settings are gone",
+            Self::Gone => "settings no longer known",
             Self::Kept(revision) | Self::Lost(revision) => &revision.difference,
         }
     }
@@ -376,7 +376,7 @@ impl ImageRunOutcome {
             Self::Ran(Some(span)) => format!("ran {}+", age(span)),
             Self::RanThenFailed(Some(span)) => format!("ran {}+, failed", age(span)),
             Self::RanThenFailed(None) => "ran, then failed".to_owned(),
-            Self::InSibling => "in another node".to_owned(),
+            Self::InSibling => "on other db node".to_owned(),
             Self::NeverStarted => "never started".to_owned(),
             Self::Unknown => "not known".to_owned(),
             Self::Never => "no record".to_owned(),

@@ -96,7 +96,7 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
         is_rolled_back: false,
         copy: EngineCopy::Lost(ListedRevision {
             id,
-            difference: "its settings are gone".to_owned(),
+            difference: "settings no longer known".to_owned(),
             other_parts: Some(Vec::new()),
         }),
         ..of_image.clone()

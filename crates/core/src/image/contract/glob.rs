@@ -65,8 +65,8 @@ fn check(text: &str) -> Result<(), (usize, String)> {
         let what = match error.kind {
             ErrorKind::UnclosedBrace => "a `{` is not closed",
             ErrorKind::UnclosedBracket => "a `[` is not closed",
-            ErrorKind::TrailingBackslash => "it ends in a `\\`",
-            _ => "it has too many `{…}`",
+            ErrorKind::TrailingBackslash => "the pattern ends in a `\\`",
+            _ => "the pattern has too many `{…}`",
         };
         (error.index, what.to_owned())
     })
@@ -111,9 +111,9 @@ mod tests {
             (" ", 0, "the pattern is empty"),
             ("/a/{b,c", 3, "a `{` is not closed"),
             ("/a/[b", 3, "a `[` is not closed"),
-            ("/a\\", 2, "it ends in a `\\`"),
+            ("/a\\", 2, "the pattern ends in a `\\`"),
             ("!/a", 0, "a pattern cannot begin with `!`: write it as `\\!`"),
-            ("/{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}", 31, "it has too many `{…}`"),
+            ("/{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}{a}", 31, "the pattern has too many `{…}`"),
             ("lib/*.so", 0, "a path must begin with `/`"),
         ] {
             assert_eq!(Glob::path(glob), Err((at, what.to_owned())), "{glob}");

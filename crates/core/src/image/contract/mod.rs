@@ -237,18 +237,18 @@ mod tests {
         };
         let side = |architecture: &str| (about(architecture, 9_999_999, good()), &LAID_OUT[..]);
         assert_eq!(verdict(side("amd64"), Some(side("arm64"))), [""; 0]);
-        assert_eq!(verdict(side("amd64"), None), ["platform: it is not built for linux/arm64"]);
+        assert_eq!(verdict(side("amd64"), None), ["platform: the image is not built for linux/arm64"]);
 
         let large = about("amd64", 10_000_001, good());
         assert_eq!(
             verdict((large, &LAID_OUT), Some(side("arm64"))),
-            ["size: linux/amd64: its layers have 10000001 B, more than 10000000 B"]
+            ["size: linux/amd64: the layers total 10000001 B, more than the allowed 10000000 B"]
         );
         let started = ImageConfig { entrypoint: vec!["/bin/sh".into()], cmd: vec!["-c".into()], ..good() };
         let started = |architecture: &str| (about(architecture, 1, started.clone()), &LAID_OUT[..]);
         assert_eq!(
             verdict(started("amd64"), Some(started("arm64"))),
-            ["command: it has a command, `/bin/sh -c`, but should have none"],
+            ["command: the image has a command, `/bin/sh -c`, but should have none"],
             "said once where all platforms break it"
         );
         let unlabelled = ImageConfig { labels: labels(&FIVE[1..]), ..ImageConfig::default() };
@@ -260,16 +260,18 @@ mod tests {
         let found = verdict((about("amd64", 1, good()), &more), Some((about("arm64", 1, good()), &more)));
         assert_eq!(
             found,
-            ["file-only: it has `/bin/sh`, `/etc/passwd`, `/lib/x/y.so` and 1 more, but should have only `/lib/*.so` \
-          or `/share/extension/*.{control,sql}`"]
+            [
+                "file-only: the image has `/bin/sh`, `/etc/passwd`, `/lib/x/y.so` and 1 more, but should have only `/lib/*.so` \
+          or `/share/extension/*.{control,sql}`"
+            ]
         );
         let empty = verdict((about("amd64", 1, good()), &["/lib/"]), Some(side("arm64")));
         assert_eq!(
             empty,
             [
-                "file-required: linux/amd64: it has no file `/lib/*.so`",
-                "file-required: linux/amd64: it has no file `/share/extension/*.control`",
-                "file-required: linux/amd64: it has no file `/share/extension/*.sql`",
+                "file-required: linux/amd64: the image has no file `/lib/*.so`",
+                "file-required: linux/amd64: the image has no file `/share/extension/*.control`",
+                "file-required: linux/amd64: the image has no file `/share/extension/*.sql`",
             ]
         );
     }
@@ -291,8 +293,8 @@ mod tests {
             assert_eq!(check(reference, 1, &good), [""; 0], "{reference}");
         }
         for (reference, why) in [
-            ("acme/api:16", "immutable: the tag `16` may move: it names a major version only"),
-            ("acme/api", "immutable: the tag `latest` may move: it names no version"),
+            ("acme/api:16", "immutable: the tag `16` may get a new digest: it has only a major version"),
+            ("acme/api", "immutable: the tag `latest` may get a new digest: it has no version number"),
         ] {
             assert_eq!(check(reference, 1, &good), [why]);
         }
@@ -300,10 +302,10 @@ mod tests {
         assert_eq!(
             bare,
             [
-                "command: it has neither an entry point nor a command",
+                "command: the image has no entry point or command",
                 "label: the label org.opencontainers.image.source is missing",
                 "label: the label org.opencontainers.image.version is missing",
-                "size: its layers have 2.5 GB, more than 2 GB",
+                "size: the layers total 2.5 GB, more than the allowed 2 GB",
             ]
         );
     }
@@ -346,17 +348,17 @@ only = ["/usr/**", "/root/**"]
             found,
             [
                 "annotation: the annotation org.x/y is `ftp://`, but must match `https://*`",
-                "base: its base image `alpine:3` does not match `docker.io/library/debian:*`",
-                "file-forbidden: it has `/root/.ssh/id`: forbidden by `/root/**`",
-                "file-only: it has `/opt/x`, but should have only `/usr/**` or `/root/**`",
-                "file-required: it has no file `/usr/bin/*`",
-                "immutable: the tag `17` may move: it names a major version only",
+                "base: the base image `alpine:3` does not match `docker.io/library/debian:*`",
+                "file-forbidden: the image has `/root/.ssh/id`: forbidden by `/root/**`",
+                "file-only: the image has `/opt/x`, but should have only `/usr/**` or `/root/**`",
+                "file-required: the image has no file `/usr/bin/*`",
+                "immutable: the tag `17` may get a new digest: it has only a major version",
                 "label: the label a is missing",
                 "label: the label b must not exist",
                 "label: the label c is `GPL`, but must match `{MIT,Apache-2.0}`",
-                "platform: it is not built for linux/arm64",
+                "platform: the image is not built for linux/arm64",
                 "tag: the tag `17` does not match `[0-9]*.[0-9]*.[0-9]*` or `edge`",
-                "user: it runs as root",
+                "user: the image runs as root",
             ]
         );
         let mut good =
@@ -376,7 +378,7 @@ only = ["/usr/**", "/root/**"]
         good.entries = vec![entry("amd64", ""), entry("arm64", "attestation-manifest")];
         let paths = files(&["/usr/bin/x", "/tmp/"]);
         let side = [PlatformImage { about: &good, files: Some(&paths) }];
-        assert_eq!(rules(&contract, &image("a:1.2.3"), &side), ["platform: it is not built for linux/arm64"]);
+        assert_eq!(rules(&contract, &image("a:1.2.3"), &side), ["platform: the image is not built for linux/arm64"]);
         good.entries.push(entry("arm64", ""));
         let side = [PlatformImage { about: &good, files: Some(&paths) }];
         assert_eq!(rules(&contract, &image("a:1.2.3"), &side), [""; 0], "an index tells its platforms");
@@ -408,7 +410,7 @@ only = ["/usr/**", "/root/**"]
     fn mistakes_have_a_place_and_a_way_out() {
         for (text, place, message, hint) in [
             ("lables = {}", "line 1, column 1", "`lables` is not a known key", "use `description`"),
-            ("", "line 1, column 1", "it has no rules, so every image would pass", "add a rule"),
+            ("", "line 1, column 1", "the contract has no rules, so every image would pass", "add a rule"),
             ("name = 'x'", "line 1, column 1", "the name of a contract is its file name", "remove `name`"),
             ("\n size = '10 apples'", "line 2, column 9", "`size` is not a size", "write a number of bytes"),
             ("size = -1", "line 1, column 8", "`size` is not a size", "write a number"),

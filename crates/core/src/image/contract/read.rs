@@ -46,7 +46,7 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
     // A description alone says that it has no rules on purpose.
     if mistakes.is_empty() && contract == empty {
         let hint = "add a rule, such as `immutable = true`";
-        mistakes.push(mistake_at(&source, 0, "it has no rules, so every image would pass", hint));
+        mistakes.push(mistake_at(&source, 0, "the contract has no rules, so every image would pass", hint));
     }
     mistakes.sort_by_key(|mistake| (mistake.line, mistake.column));
     if mistakes.is_empty() { Ok(contract) } else { Err(mistakes) }

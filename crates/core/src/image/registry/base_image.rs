@@ -93,13 +93,13 @@ pub(crate) enum Undecided {
 fn stands(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<BaseStatus, Undecided> {
     let why = |text: String| Undecided::Why(text);
     let name = named_base(about).or_else(|| base_name.map(str::trim).filter(|name| !name.is_empty()));
-    let name = name.ok_or_else(|| why(format!("it does not name its base image ({BASE_NAME})")))?;
+    let name = name.ok_or_else(|| why(format!("the image does not record its base image ({BASE_NAME})")))?;
     if name == "scratch" {
-        return Err(why("it is built from scratch, without a base image".to_owned()));
+        return Err(why("the image is built from scratch, without a base image".to_owned()));
     }
-    let base = ImageRef::parse(name).map_err(|error| why(format!("its base image `{name}` is malformed: {error}")))?;
+    let base = ImageRef::parse(name).map_err(|error| why(format!("the base image `{name}` is malformed: {error}")))?;
     if base.digest.is_some() && base.tag.is_none() {
-        return Err(why(format!("its base image {name} has no tag, so newer builds are not known")));
+        return Err(why(format!("the base image {name} has no tag, so newer builds are unknown")));
     }
     let name = base.without_digest().to_owned();
     let now: &ResolvedImage = learned(facts.image(&name), &base, || FactQuery::Image(name.clone()))?;
@@ -138,7 +138,7 @@ fn layers_of<'a>(
     match same {
         Some(entry) => of(&entry.digest),
         None => {
-            Err(Undecided::Why(format!("its base image {} is not built for {platform} now", base.without_digest())))
+            Err(Undecided::Why(format!("the base image {} is no longer built for {platform}", base.without_digest())))
         }
     }
 }
@@ -149,7 +149,7 @@ fn learned<'a, T>(fact: &'a Fact<T>, base: &ImageRef, want: impl FnOnce() -> Fac
         Fact::Known { value, .. } => Ok(value),
         Fact::Unknown | Fact::Pending => Err(Undecided::Want(want())),
         Fact::Failed { why, .. } => {
-            Err(Undecided::Why(format!("its base image {name}: {}", why.sentence(host, "such image"))))
+            Err(Undecided::Why(format!("base image {name}: {}", why.sentence(host, "such image"))))
         }
     }
 }
@@ -294,7 +294,7 @@ mod tests {
         let other = base_verdict(&about(&[1], "s390x"), Some("debian:12"), &known).0;
         assert_eq!(
             other,
-            BaseStatus::Unknown { why: "its base image debian:12 is not built for linux/s390x now".into() }
+            BaseStatus::Unknown { why: "the base image debian:12 is no longer built for linux/s390x".into() }
         );
     }
 
@@ -326,24 +326,25 @@ mod tests {
         }
         let frozen = format!("debian@{}", digest(7));
         for (name, why) in [
-            ("scratch", "it is built from scratch, without a base image".to_owned()),
-            ("Deb ian", "its base image `Deb ian` is malformed: a repository name is lower case".to_owned()),
-            (&frozen, format!("its base image {frozen} has no tag, so newer builds are not known")),
-            ("gone:1", "its base image gone:1: docker.io has no such image".to_owned()),
-            ("denied:1", "its base image denied:1: docker.io refuses the credentials used here".to_owned()),
+            ("scratch", "the image is built from scratch, without a base image".to_owned()),
+            ("Deb ian", "the base image `Deb ian` is malformed: a repository name must be lower case".to_owned()),
+            (&frozen, format!("the base image {frozen} has no tag, so newer builds are unknown")),
+            ("gone:1", "base image gone:1: docker.io has no such image".to_owned()),
+            ("denied:1", "base image denied:1: docker.io refuses the credentials used here".to_owned()),
             (
                 "r.example/a:1",
-                "its base image r.example/a:1: r.example requires a login, and pinnace has none".to_owned(),
+                "base image r.example/a:1: r.example requires a login, and pinnace has no credentials for it"
+                    .to_owned(),
             ),
-            ("busy:1", "its base image busy:1: docker.io is rate-limiting requests".to_owned()),
-            ("off:1", "its base image off:1: docker.io cannot be reached: no route".to_owned()),
+            ("busy:1", "base image busy:1: docker.io is rate-limiting requests".to_owned()),
+            ("off:1", "base image off:1: docker.io cannot be reached: no route".to_owned()),
         ] {
             let image = with(about(&[1], "amd64"), &[(BASE_NAME, name)]);
             assert_eq!(base_verdict(&image, None, &facts), (BaseStatus::Unknown { why }, BTreeSet::new()));
         }
         for nothing in [None, Some(" ")] {
             let (base, wants) = base_verdict(&about(&[1], "amd64"), nothing, &facts);
-            let why = "it does not name its base image (org.opencontainers.image.base.name)".to_owned();
+            let why = "the image does not record its base image (org.opencontainers.image.base.name)".to_owned();
             assert_eq!((base, wants.len()), (BaseStatus::Unknown { why }, 0));
         }
     }

@@ -25,10 +25,7 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
         LookupError::RateLimited => Code::RateLimited,
         _ => Code::RegistryFailed,
     };
-    let hint = match why {
-        LookupError::NotFound => format!("a node that lacks it cannot start it; {}", why.hint(host)).into(),
-        _ => why.hint(host),
-    };
+    let hint = why.hint(host);
     LookupDiagnosis { code, cause, hint }
 }
 

@@ -45,7 +45,7 @@ pub enum LookupError {
     Other(String),
 }
 
-const ID: &str = "the id of an image is in no registry";
+const ID: &str = "an image ID cannot be looked up in a registry";
 
 /// The words for an HTTP status: a clause that follows the registry's name, and the next step for the operator.
 ///
@@ -57,37 +57,44 @@ fn words(code: u16) -> (&'static str, &'static str) {
             "rejects the request as invalid",
             "check the image's name: this registry may allow fewer characters than others",
         ),
-        402 => ("requires payment", "renew the plan of the account there, or choose an image of another registry"),
+        402 => {
+            ("requires payment", "renew the account's plan at the registry, or choose an image from another registry")
+        }
         403 => (
             "denies access",
-            "log in with an account that has the right to pull it; if yours has, a firewall or a policy blocks it",
+            "log in with an account that may pull the image; if yours may, a firewall or a policy blocks the \
+                 request",
         ),
         405 => (
-            "does not allow reading it",
-            "the address may be one for pushes only, or a proxy in front of it blocks the request: check both",
+            "does not allow reading the image",
+            "check whether the address only accepts pushes, or a proxy blocks the request",
         ),
-        406 | 415 => ("has it in no supported format", "push the image again with a current version of its build tool"),
+        406 | 415 => (
+            "does not have the image in a supported format",
+            "push the image again with a current version of its build tool",
+        ),
         407 => (
             "is behind a proxy that requires a login",
-            "write the login into HTTP_PROXY (http://USER:PASSWORD@HOST:PORT), or the registry into NO_PROXY",
+            "put the credentials in HTTP_PROXY (http://USER:PASSWORD@HOST:PORT), or add the registry to NO_PROXY",
         ),
         408 => ("gave up waiting for the request", "try again; if it repeats, check the network to this registry"),
         412 => (
-            "blocks it by a policy",
-            "check the project's rules there (scan results, signatures), or choose an image that meets them",
+            "blocks the image by policy",
+            "check the project's rules in the registry (scan results, signatures), or choose an image that \
+                 meets them",
         ),
         421 => ("is not the server that was asked for", "check the setup of the proxy in front of this registry"),
-        423 => ("has locked it", "ask the registry's administrator, or choose another image"),
-        451 => ("must not serve it for legal reasons", "choose an image of another registry"),
+        423 => ("has locked the image", "ask the registry's administrator, or choose another image"),
+        451 => ("cannot serve the image for legal reasons", "choose an image from another registry"),
         502 | 504 | 520..=527 => (
-            "is behind a proxy that gets no answer from it",
+            "is behind a proxy that gets no response from it",
             "the registry may be down or restarting: try again, or check its status page",
         ),
         503 => (
             "is temporarily unavailable",
             "the registry itself has a fault or is under maintenance: try again, or check its status page",
         ),
-        501 | 505 => ("does not support this request", "check the address: it may not be that of an image registry"),
+        501 | 505 => ("does not support this request", "check that the address belongs to an image registry"),
         507 => ("has no space left", "the registry itself has a fault: ask its administrator to free some space"),
         511 => ("is behind a network that requires a sign-in", "sign in to the network that this machine uses"),
         500..=599 => ("failed", "the registry itself has a fault: try again, or check its status page"),
@@ -144,7 +151,7 @@ impl LookupError {
 
     /// Says that the image of a platform is missing below an index.
     pub fn lost_platform(platform: &Platform) -> Self {
-        Self::Broken(format!("its manifest for {platform} is missing"))
+        Self::Broken(format!("the manifest for {platform} is missing"))
     }
 
     /// Returns a few words for use after a name and a colon.
@@ -152,8 +159,8 @@ impl LookupError {
         Cow::Borrowed(match self {
             Self::NotFound => "not found",
             Self::ImageId => ID,
-            Self::Filtered => "a proxy in front of the engine refuses look-ups (GET /distribution)",
-            Self::OldFormat(kind) => return Cow::Owned(format!("it has the image in an old format only ({kind})")),
+            Self::Filtered => "a proxy in front of the Docker daemon refuses lookups (GET /distribution)",
+            Self::OldFormat(kind) => return Cow::Owned(format!("the image exists only in an old format ({kind})")),
             Self::Denied => "access denied",
             Self::NoCredentials => "login required",
             Self::RateLimited => "too many requests for now",
@@ -161,9 +168,9 @@ impl LookupError {
                 cause
             }
             Self::Status { code, reason } => {
-                return Cow::Owned(with_reason(&format!("it {}", words(*code).0), *code, reason));
+                return Cow::Owned(with_reason(&format!("the registry {}", words(*code).0), *code, reason));
             }
-            Self::WebPage(kind) => return Cow::Owned(format!("it {}", web_page(kind))),
+            Self::WebPage(kind) => return Cow::Owned(format!("the registry {}", web_page(kind))),
         })
     }
 
@@ -187,10 +194,10 @@ impl LookupError {
     pub fn sentence(&self, host: &str, what: &str) -> String {
         match self {
             Self::NotFound => format!("{host} has no {what}"),
-            Self::Broken(lack) => format!("{host} lists it, but {lack}"),
+            Self::Broken(lack) => format!("{host} lists the image, but {lack}"),
             Self::ImageId => ID.to_owned(),
             Self::Denied => format!("{host} refuses the credentials used here"),
-            Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
+            Self::NoCredentials => format!("{host} requires a login, and pinnace has no credentials for it"),
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
             Self::RateLimited => format!("{host} is rate-limiting requests"),
             Self::Unreachable(cause) => {
@@ -210,35 +217,36 @@ impl LookupError {
     pub fn hint(&self, host: &str) -> Hint {
         let login = Command::Login(host.to_owned());
         let advice = match self {
-            Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
+            Self::NotFound => format!("check the name and tag, and that the image was pushed to {host}"),
             Self::Broken(_) => {
                 format!(
-                    "push it again, or choose another image; a clean-up at {host} may have deleted untagged manifests"
+                    "push the image again, or choose another one; a cleanup at {host} may have deleted \
+                         untagged manifests"
                 )
             }
             // Docker Hub and Quay answer so for a repository that does not exist, too.
             Self::Denied => {
-                return "check the repository's name and your rights; if your token has expired, log in again with "
+                return "check the repository name and your permissions; if your token has expired, log in again with "
                     + login;
             }
             Self::NoCredentials => {
-                return "if the repository's name is right, the user that runs pinnace has to log in: " + login;
+                return "if the repository name is correct, log in as the user that runs pinnace: " + login;
             }
-            Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),
-            Self::OldFormat(_) => "build and push it again with a current version of Docker".to_owned(),
+            Self::ImageId => "refer to the image by repository and tag, or make sure that the nodes have it".to_owned(),
+            Self::OldFormat(_) => "build and push the image again with a current version of Docker".to_owned(),
             Self::Credentials { hint, .. } => hint.clone(),
-            Self::Unreachable(_) => "check the registry's name, the network and its certificate; until it answers, \
-                                     restarts and deploys may hang"
-                .to_owned(),
+            Self::Unreachable(_) => {
+                "check the registry's name and certificate, and the network; until the registry responds, restarts \
+                 and deploys may hang"
+                    .to_owned()
+            }
             Self::RateLimited => "wait, or log in: most registries allow logged-in users more requests".to_owned(),
             Self::Status { code, .. } => words(*code).1.to_owned(),
             Self::WebPage(_) => {
                 format!("open {host}/v2/ in a browser to see the page, then sign in or correct the address")
             }
             Self::Filtered | Self::Other(_) => {
-                format!(
-                    "what answers at {host} is not a registry, or not for this image: check its address and any proxy"
-                )
+                format!("the server at {host} is not a registry for this image: check the address and any proxy")
             }
         };
         advice.into()
@@ -250,7 +258,7 @@ fn with_reason(sentence: &str, code: u16, reason: &str) -> String {
 }
 
 fn web_page(kind: &str) -> String {
-    format!("answers with a web page ({kind}), not as a registry: does a sign-in page or a proxy answer in its place?")
+    format!("responds with a web page ({kind}), not as a registry: a sign-in page or a proxy may be in the way")
 }
 
 #[cfg(test)]
@@ -272,7 +280,10 @@ mod tests {
             said.push((clause, hint.to_string()));
         }
         let blocked = LookupError::Status { code: 412, reason: "3 vulnerabilities".into() };
-        assert_eq!(blocked.sentence("r.io", "such image"), "r.io blocks it by a policy (HTTP 412): 3 vulnerabilities");
-        assert_eq!(blocked.text(), "it blocks it by a policy (HTTP 412): 3 vulnerabilities");
+        assert_eq!(
+            blocked.sentence("r.io", "such image"),
+            "r.io blocks the image by policy (HTTP 412): 3 vulnerabilities"
+        );
+        assert_eq!(blocked.text(), "the registry blocks the image by policy (HTTP 412): 3 vulnerabilities");
     }
 }

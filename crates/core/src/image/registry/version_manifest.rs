@@ -132,7 +132,10 @@ impl VersionManifest {
             _ => "the configured manifest",
         };
         (wanted > *newest).then(|| {
-            format!("{name} is too old: it ends at {newest}; to read pgEdge's current one, set `url = \"{LIVE}\"` under `[manifest]` in the configuration")
+            format!(
+                "{name} is too old, and ends at {newest}; to use pgEdge's current manifest, set `url = \"{LIVE}\"` \
+                 under `[manifest]` in the configuration"
+            )
         })
     }
 

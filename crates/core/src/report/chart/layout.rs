@@ -55,10 +55,10 @@ impl Chart {
                 let verb = if changing == 1 { "is" } else { "are" };
                 (LineTone::Plain, format!("{} {verb} being updated", counted(changing, "service")))
             }
-            (0, _, None) => (LineTone::Good, "no service is in trouble".to_owned()),
+            (0, _, None) => (LineTone::Good, "no service needs attention".to_owned()),
             (0, _, Some(ended)) => {
                 let (at, ago) = (minute(ended.at, offset), span(self.until.since(ended.at)));
-                (LineTone::Good, format!("no service is in trouble now; the last failure ended at {at} ({ago} ago)"))
+                (LineTone::Good, format!("no service needs attention now; the last failure ended at {at} ({ago} ago)"))
             }
             (_, None, _) => (LineTone::Bad, format!("{subject} a problem")),
             (_, Some(first), _) => {

@@ -25,7 +25,7 @@ pub(super) enum ImageMatch {
 /// Compares an image reference with the subject.
 pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) -> ImageMatch {
     let Ok(image) = ImageRef::parse(text) else {
-        return ImageMatch::Unknown("its image reference is malformed".to_owned());
+        return ImageMatch::Unknown("the image reference is malformed".to_owned());
     };
     let done = match subject {
         // As a list shows it: `api:1.6`, or a shortened commit.
@@ -49,8 +49,7 @@ fn decided(is_match: bool, detail: &str) -> ImageMatch {
 
 /// Returns the digest of an image, or that it is known by its tag only.
 fn digest_of(image: &ImageRef) -> Result<&Digest, ImageMatch> {
-    let unknown =
-        || ImageMatch::Unknown("the service names a tag without a digest, so it may run any build".to_owned());
+    let unknown = || ImageMatch::Unknown("the service uses a tag without a digest, so it may run any build".to_owned());
     image.digest.as_ref().ok_or_else(unknown)
 }
 
@@ -72,7 +71,8 @@ fn resolved<'a>(text: &str, image: &ImageRef, facts: &'a Facts) -> Result<&'a Re
     // The engine does not say which images an index lists.
     let is_partial = via == FactSource::Engine && found.platforms.as_ref().is_none_or(|all| all.len() != 1);
     if is_partial {
-        let reason = format!("{} could not be asked directly, and the engine knows no parts of an index", image.host);
+        let reason =
+            format!("{} could not be queried directly, and Docker does not list the images in an index", image.host);
         return Err(ImageMatch::Unknown(reason));
     }
     Ok(found)
@@ -91,11 +91,11 @@ fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
     }
     let runs = resolved(&image.by_digest(digest), image, facts)?;
     if !runs.children.is_empty() {
-        return Ok(decided(runs.children.contains(wanted), "its index lists this digest"));
+        return Ok(decided(runs.children.contains(wanted), "the image's index lists this digest"));
     }
     // It may itself be listed by the wanted index. A registry without that index does not list it anywhere.
     match resolved(&image.by_digest(wanted), image, facts) {
-        Ok(index) => Ok(decided(index.children.contains(digest), "the index lists its image")),
+        Ok(index) => Ok(decided(index.children.contains(digest), "the index lists this image")),
         Err(ImageMatch::Unknown(_)) if facts.is_gone(&image.by_digest(wanted)) => Ok(ImageMatch::No),
         Err(open) => Err(open),
     }
@@ -108,7 +108,7 @@ fn has_digest_start(start: &str, image: &ImageRef, facts: &Facts) -> MatchResult
         return Ok(ImageMatch::Yes(String::new()));
     }
     let runs = resolved(&image.by_digest(digest), image, facts)?;
-    Ok(decided(runs.children.iter().any(|child| child.begins_with(start)), "its index lists this digest"))
+    Ok(decided(runs.children.iter().any(|child| child.begins_with(start)), "the image's index lists this digest"))
 }
 
 /// Compares by name. Other tags of the repository, and other repositories, match if they have the image that the tag names now.
@@ -123,7 +123,7 @@ fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
         return Ok(ImageMatch::No);
     }
     let digest = digest_of(image)?;
-    let detail = format!("{} names this image now", wanted.short(true));
+    let detail = format!("{} now points to this image", wanted.short(true));
     match resolved(&wanted.text, wanted, facts) {
         Ok(now) if now.digest == *digest || now.children.contains(digest) => Ok(ImageMatch::Yes(detail)),
         Ok(now) if is_same_repository => match has_digest(&now.digest, image, facts)? {
@@ -132,7 +132,7 @@ fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
         },
         // Whether the tag ever existed is not known, only that it does not exist now.
         Err(ImageMatch::Unknown(_)) if is_same_repository && facts.is_gone(&wanted.text) => {
-            let reason = format!("the registry has no tag {tag} now, so nobody knows which builds had it");
+            let reason = format!("the registry no longer has the tag {tag}, so its builds are unknown");
             Err(ImageMatch::Unknown(reason))
         }
         Err(open) if is_same_repository || matches!(open, ImageMatch::Needs(_)) => Err(open),
@@ -159,8 +159,10 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
         Ok(false) if base.digest.is_some() => Ok(ImageMatch::No),
         Ok(false) => Err(ImageMatch::Unknown(match about.note(crate::image::registry::BASE_NAME) {
             Some("scratch") => return Ok(ImageMatch::No),
-            Some(other) => format!("it is built on {other}, whose own base is not known"),
-            None => "it does not name its base image, and does not have the layers of the current build".to_owned(),
+            Some(other) => format!("the image is built on {other}, whose own base is unknown"),
+            None => {
+                "the image does not record its base image, and lacks the layers of the base's current build".to_owned()
+            }
         })),
         Err(Undecided::Want(want)) => Err(ImageMatch::Needs(BTreeSet::from([want]))),
         Err(Undecided::Why(why)) => Err(ImageMatch::Unknown(why)),
@@ -187,7 +189,7 @@ fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &
         let is_everywhere = list.0.iter().all(|packages| with.contains(packages.platform.as_str()));
         return Ok(ImageMatch::Yes(if is_everywhere { found } else { format!("{found} on {}", joined(&with)) }));
     }
-    let reason = "it has no list of its packages (SBOM)";
+    let reason = "the image has no package list (SBOM)";
     match unlisted.len() {
         count if count == list.0.len() => Err(ImageMatch::Unknown(reason.to_owned())),
         0 => Ok(ImageMatch::No),

@@ -212,11 +212,11 @@ fn similar_repository(subject: &SearchSubject, image: &str) -> Option<String> {
 /// Compares an image with what its tag names now.
 fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> NewerBuild {
     let Ok(image) = ImageRef::parse(image) else {
-        return NewerBuild::Unknown("its reference is malformed".to_owned());
+        return NewerBuild::Unknown("the image reference is malformed".to_owned());
     };
     let (Some(_), Some(digest)) = (&image.tag, &image.digest) else {
         let lacks = if image.digest.is_none() { "digest" } else { "tag" };
-        return NewerBuild::Unknown(format!("its reference has no {lacks}"));
+        return NewerBuild::Unknown(format!("the image reference has no {lacks}"));
     };
     let tag = image.without_digest();
     match facts.image(tag) {
@@ -326,7 +326,7 @@ mod tests {
         }
     }
 
-    const BY_TAG: &str = "? the service names a tag without a digest, so it may run any build";
+    const BY_TAG: &str = "? the service uses a tag without a digest, so it may run any build";
 
     #[test]
     fn an_index_and_its_images_are_the_same_image() {
@@ -351,7 +351,7 @@ mod tests {
             (4, format!("r/a:1@{}", digest(9)), "open"),
             (1, "r/a:1".to_owned(), BY_TAG),
             (1, "other:1".to_owned(), BY_TAG),
-            (1, "A B".to_owned(), "? its image reference is malformed"),
+            (1, "A B".to_owned(), "? the image reference is malformed"),
         ] {
             let found = word(match_image(&SearchSubject::Digest(digest(wanted)), &runs, &facts));
             assert_eq!(found.replace("docker.io", "r"), expected.replace("docker.io", "r"), "{wanted} in {runs}");
@@ -380,7 +380,7 @@ mod tests {
             (
                 "nginx:0",
                 format!("nginx:latest@{}", digest(2)),
-                "? the registry has no tag 0 now, so nobody knows which builds had it",
+                "? the registry no longer has the tag 0, so its builds are unknown",
             ),
             ("nginx:0", format!("redis:7@{}", digest(2)), "no"),
             ("nginx:2", format!("redis:7@{}", digest(2)), "open"),
@@ -428,8 +428,12 @@ mod tests {
             ("debian", 1, "yes"),
             ("debian:12", 2, "yes"),
             ("debian:12", 3, "yes"),
-            ("debian:12", 4, "? it is built on python:3, whose own base is not known"),
-            ("debian:12", 5, "? it does not name its base image, and does not have the layers of the current build"),
+            ("debian:12", 4, "? the image is built on python:3, whose own base is unknown"),
+            (
+                "debian:12",
+                5,
+                "? the image does not record its base image, and lacks the layers of the base's current build",
+            ),
             ("debian:12", 6, "no"),
             (&exact, 2, "yes"),
             (&exact, 1, "no"),
@@ -464,7 +468,7 @@ mod tests {
             ("@types/node", 1, "yes"),
             ("@types/node@22.1", 1, "yes"),
             ("ssl", 1, "no"),
-            ("openssl", 2, "? it has no list of its packages (SBOM)"),
+            ("openssl", 2, "? the image has no package list (SBOM)"),
             ("openssl", 3, "open"),
             ("openssl@3.0.16", 4, "yes"),
             ("openssl@3.0", 4, "yes"),
@@ -474,8 +478,8 @@ mod tests {
             ("openssl@3.0.1", 4, "no"),
             ("zlib", 4, "no"),
             ("openssl", 5, "yes"),
-            ("zlib", 5, "? it has no list of its packages (SBOM) for linux/arm64"),
-            ("zlib", 6, "? it has no list of its packages (SBOM)"),
+            ("zlib", 5, "? the image has no package list (SBOM) for linux/arm64"),
+            ("zlib", 6, "? the image has no package list (SBOM)"),
         ] {
             let image = format!("api:1@{}", digest(runs));
             assert_eq!(

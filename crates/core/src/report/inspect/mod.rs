@@ -350,7 +350,7 @@ mod tests {
             "image\n\
         \x20 reference | ghcr.io/a/pg:17\n\
         \x20 digest | #1\n\
-        \x20 tag | may move: it names a major version only [Quiet]\n\
+        \x20 tag | may get a new digest: it has only a major version [Quiet]\n\
         \x20 kind | OCI index of 2 images\n\
         \x20 size | 30 MB in 2 layers for linux/amd64\n\
         \x20 built | 2026-11-17 00:00, 3d ago\n\
@@ -406,7 +406,9 @@ mod tests {
         asked.platform = Some(Platform::new("windows", "amd64"));
         let text = asked.shown();
         assert!(
-            text.contains("error | it is not built for windows/amd64, but for linux/amd64, linux/arm64 [Bad]\n"),
+            text.contains(
+                "error | the image is not built for windows/amd64, only for linux/amd64, linux/arm64 [Bad]\n"
+            ),
             "{text}"
         );
         let lack = MissingInfo::OtherPlatforms(
@@ -430,7 +432,7 @@ mod tests {
             ),
             "{text}"
         );
-        assert!(text.contains("  hint | a node that lacks it cannot start it;"), "{text}");
+        assert!(text.contains("  hint | check the name and tag,"), "{text}");
         named(&mut asked.facts, "ghcr.io/a/pg:17", 1);
         let why = LookupError::Unreachable("gone".into());
         asked.facts.take(FactUpdate::ImageInfo(format!("ghcr.io/a/pg@{}", digest(1)), Fact::Failed { why, at: NOW }));
@@ -451,7 +453,7 @@ mod tests {
         let text = asked.shown();
         assert!(
         text.contains(
-            "base | debian:12, out of date since 2026-11-19 00:00, 1d ago: it is @33333333 now [Warn]\n   | rebuild the image on debian:12 to update it [Quiet]\n"
+            "base | debian:12, out of date since 2026-11-19 00:00, 1d ago: the tag now points to @33333333 [Warn]\n   | rebuild the image on debian:12 to update it [Quiet]\n"
         ),
         "{text}"
     );
@@ -468,7 +470,9 @@ mod tests {
         let text = asked.shown();
         assert!(text.contains("contract cnpg-extension\n"), "{text}");
         assert!(
-            text.contains("  command | it has a command, `/entry.sh a b postgres`, but should have none [Bad]\n"),
+            text.contains(
+                "  command | the image has a command, `/entry.sh a b postgres`, but should have none [Bad]\n"
+            ),
             "{text}"
         );
         assert_eq!(
@@ -501,7 +505,7 @@ mod tests {
         assert_eq!(rows, ["     7 B | /lib/a.so", "    link | /x"]);
         assert_eq!(asked.view().unread().len(), 0, "what is being read is not to be read again");
         asked.files.insert(digest(3), ImageFilesState::Known(Arc::default()));
-        assert!(asked.shown().contains("  file-required | linux/arm64: it has no file `/lib/*.so` [Bad]\n"));
+        assert!(asked.shown().contains("  file-required | linux/arm64: the image has no file `/lib/*.so` [Bad]\n"));
         asked.files.insert(digest(3), ImageFilesState::Known(paths));
         assert_eq!(asked.view().verdict(), Some(ContractVerdict::Kept(true)));
         let wire = asked.view().wire(true).unwrap();
@@ -519,11 +523,11 @@ mod tests {
         assert!(text.contains("built | time not recorded [Quiet]\n"), "{text}");
         assert!(
             text.contains(
-                "base | unknown: it does not name its base image (org.opencontainers.image.base.name) [Quiet]\n"
+                "base | unknown: the image does not record its base image (org.opencontainers.image.base.name) [Quiet]\n"
             ),
             "{text}"
         );
-        assert!(text.contains("config\n  command | it has neither an entry point nor a command: to run it, a service must set one [Warn]\n  user | root\n"), "{text}");
+        assert!(text.contains("config\n  command | the image has no entry point or command, so a service must set one [Warn]\n  user | root\n"), "{text}");
         assert!(text.contains("platforms\n  linux/amd64 |    30 MB  #2\n"), "{text}");
         // A base from the configuration is queried.
         asked.facts = asked.facts.with_bases(&[("ghcr.io/a/pg".to_owned(), "debian:12".to_owned())].into());

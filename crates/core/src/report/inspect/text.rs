@@ -96,7 +96,7 @@ impl InspectionInput<'_> {
         }));
         if self.image.digest.is_none() {
             let verdict = constancy(self.image.tag_or_latest());
-            let word = if verdict.floats() { "may move" } else { "is not expected to move" };
+            let word = if verdict.floats() { "may get a new digest" } else { "should keep its digest" };
             lines.push(toned(LineTone::Quiet, "tag", format!("{word}: {}", verdict.why())));
         }
         match self.image_info() {
@@ -131,7 +131,7 @@ impl InspectionInput<'_> {
             }
             MissingInfo::OtherPlatforms(platform, made) => {
                 let made: Vec<String> = made.iter().map(ToString::to_string).collect();
-                let text = format!("it is not built for {platform}, but for {}", made.join(", "));
+                let text = format!("the image is not built for {platform}, only for {}", made.join(", "));
                 vec![toned(LineTone::Bad, "error", text)]
             }
         }
@@ -146,7 +146,7 @@ impl InspectionInput<'_> {
             }
             BaseStatus::Outdated { name, since, now: newer } => {
                 let since = since.map(|at| format!(" since {}", moment(at, now, offset))).unwrap_or_default();
-                let state = format!("{name}, out of date{since}: it is @{} now", newer.short());
+                let state = format!("{name}, out of date{since}: the tag now points to @{}", newer.short());
                 let mut lines = vec![toned(LineTone::Warn, "base", state)];
                 if !self.shown().is_ok_and(|about| about.is_official(self.image)) {
                     lines.push(toned(LineTone::Quiet, "", format!("rebuild the image on {name} to update it")));
@@ -207,7 +207,7 @@ impl InspectionInput<'_> {
         }
         if lines.is_empty() {
             let made: Vec<String> = platforms(about).iter().map(ToString::to_string).collect();
-            lines.push(toned(LineTone::Quiet, "", format!("it is built for {}", made.join(", "))));
+            lines.push(toned(LineTone::Quiet, "", format!("built for {}", made.join(", "))));
         }
         lines
     }
@@ -259,7 +259,7 @@ fn runs(about: &ImageInfo) -> Vec<LabelledLine> {
     add("stop signal", config.stop_signal.clone());
     add("variables", config.env.join(", "));
     if !about.has_command() {
-        let text = "it has neither an entry point nor a command: to run it, a service must set one";
+        let text = "the image has no entry point or command, so a service must set one";
         lines.insert(0, toned(LineTone::Warn, "command", text));
     }
     lines
@@ -313,7 +313,7 @@ fn files(files: &ImageFilesState) -> Vec<LabelledLine> {
             vec![toned(LineTone::Quiet, "", text)]
         }
         ImageFilesState::Failed(why) => {
-            vec![toned(LineTone::Bad, "error", format!("could not read its files: {}", why.text()))]
+            vec![toned(LineTone::Bad, "error", format!("could not read the image's files: {}", why.text()))]
         }
         ImageFilesState::Known(files) => {
             let all: u64 = files.iter().map(|file| file.size).sum();

@@ -29,7 +29,7 @@ impl EndedChange<'_> {
         let is_undone = |at: usize| matches!(self.progress.state(at), StepState::Failed | StepState::RolledBack);
         if posted().any(|(at, step)| is_undone(at) && !step.only_corrects_spec()) {
             let apply = Command::Apply(self.plan.group.to_string(), vec![Flag::ViaControlPlane]);
-            return vec!["the control plane's spec keeps the new image: " + apply + " corrects that"];
+            return vec!["the control plane's spec still has the new image: " + apply + " corrects that"];
         }
 
         let requests: Vec<_> = posted().filter_map(|(_, step)| step.via()).collect();
@@ -41,8 +41,8 @@ impl EndedChange<'_> {
         };
         let names = join_names(&db_nodes, NAMED);
         let hint = format!(
-            "the database spec has a `postgres_version` for {names}, and keeps it even if you omit it: \
-             raise it together with the database's, or an upgrade skips {names}"
+            "the database spec has a `postgres_version` for {names}, which stays even if you omit it: raise it \
+                 together with the database's version, or an upgrade will skip {names}"
         );
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))
     }

@@ -64,29 +64,29 @@ impl Outcome {
 
     pub fn too_early(target: &str) -> Self {
         let watch = Command::Wait(target.to_owned(), vec![Flag::Settle(RECENT.as_secs())]) + " keeps watching";
-        Self::new(Verdict::TooEarly, "too early to tell whether that helped".to_owned(), Some(watch))
+        Self::new(Verdict::TooEarly, "too early to tell whether the change helped".to_owned(), Some(watch))
     }
 
     /// `job` is its whole name, and `shown` the one for the headline.
     pub fn repeats(noun: &str, job: &str, shown: &str) -> Self {
-        let remove =
-            Command::Line(format!("docker service rm {}", quoted(job))) + format!(" stops that; {}", Surplus::REMEDY);
+        let remove = Command::Line(format!("docker service rm {}", quoted(job)))
+            + format!(" stops the repeats; {}", Surplus::REMEDY);
         let headline = format!("the {noun} is applied, but Docker keeps repeating the job {shown}");
         Self::new(Verdict::NeedsAttention, headline, Some(remove))
     }
 
     pub fn broke(noun: &str, service: &str, effect: &ServiceEffect) -> Self {
         let harm = match effect.harm {
-            Some(Harm::Crashes(_)) => "keeps crashing",
-            Some(Harm::Refusals { .. }) => "refuses its requests",
-            Some(Harm::Errors) | None => "logs errors",
+            Some(Harm::Crashes(_)) => "has been crashing",
+            Some(Harm::Refusals { .. }) => "has been refusing requests",
+            Some(Harm::Errors) | None => "has been logging errors",
         };
-        Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} {harm} since then"), None)
+        Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} {harm} since"), None)
     }
 
     /// Nothing fails, but the rest of the update waits for an operator.
     pub fn halted(noun: &str) -> Self {
-        Self::new(Verdict::Failed, format!("the {noun} has stopped before its end"), None)
+        Self::new(Verdict::Failed, format!("the {noun} stopped before it finished"), None)
     }
 
     pub fn failed(noun: &str, is_rolled_back: bool) -> Self {
@@ -126,14 +126,16 @@ impl EndedChange<'_> {
             Verdict::NeedsAttention if let Some(service) = self.left_failing() => {
                 format!("the {noun} is applied, but {} is still failing", self.plan.name_service(service, naming))
             }
-            Verdict::NeedsAttention => format!("the {noun} is applied, but the site still fails, as it did before"),
+            Verdict::NeedsAttention => format!("the {noun} is applied, but the site is still failing as before"),
             Verdict::Done => Outcome::done().headline,
-            Verdict::Held => "the canary runs, and the other tasks wait for your decision".to_owned(),
-            Verdict::Unfinished if self.progress.lost.is_some() => format!("another pinnace has taken the {noun} over"),
+            Verdict::Held => "the canary is running, and the other tasks are waiting for your decision".to_owned(),
+            Verdict::Unfinished if self.progress.lost.is_some() => {
+                format!("another pinnace process has taken over the {noun}")
+            }
             Verdict::Unfinished => format!("the {noun} is unfinished"),
-            _ if self.is_replaced() => format!("the {noun} has ended, and another tool has replaced what it changed"),
+            _ if self.is_replaced() => format!("the {noun} has ended, and another tool has overwritten its changes"),
             Verdict::Undone if self.has_rolled_back() => format!("the {noun} was rolled back"),
-            Verdict::Undone => format!("the {noun} was called off"),
+            Verdict::Undone => format!("the {noun} was cancelled"),
             Verdict::Failed | Verdict::Partial if let Some(at) = self.returned() => {
                 let name = self.plan.steps[at].named(naming);
                 if self.plan.is_rollback() {
@@ -270,11 +272,11 @@ impl EndedChange<'_> {
                 "the labels may be set, but not all tasks run as planned"
             }
             (PlanKind::Nodes, [step]) if step.node_action() == Some(NodeAction::Drain) => {
-                "the node is drained, but not all tasks that left it run elsewhere"
+                "the node is drained, but not all of its tasks are running elsewhere"
             }
             (PlanKind::Nodes, _) => "some nodes were changed",
-            (PlanKind::Scale, _) => "the number of replicas may be the new one",
-            (PlanKind::Redeploy, _) => "some tasks may be new",
+            (PlanKind::Scale, _) => "the number of replicas may have changed",
+            (PlanKind::Redeploy, _) => "some tasks may have been restarted",
             _ => return self.owners_of_new_spec(naming),
         };
         text.to_owned()

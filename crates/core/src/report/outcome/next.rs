@@ -53,12 +53,12 @@ impl EndedChange<'_> {
 
         if self.can_be_undone() && verdict != Verdict::Failed && self.progress.has_way_back(plan) {
             let is_drain = plan.active().all(|(_, step)| step.node_action() == Some(NodeAction::Drain));
-            let effect = if is_drain { " ends the drain, and moves no task back" } else { " undoes it" };
+            let effect = if is_drain { " ends the drain, but does not move tasks back" } else { " undoes the change" };
             next.push(Command::Undo(plan.change_name()) + effect);
         } else if let Some(failed) = failed {
             let is_left = self.edits_left().any(|(at, step)| at == failed && step.image().is_some());
             if is_left && !plan.is_irreversible() {
-                next.push(Command::Revisions(plan.steps[failed].name.clone()) + " lists what it can go back to");
+                next.push(Command::Revisions(plan.steps[failed].name.clone()) + " lists the revisions to roll back to");
             }
         } else if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
             next.push(match &plan.steps[..] {
@@ -98,7 +98,7 @@ impl EndedChange<'_> {
     fn finish(&self) -> Vec<Hint> {
         let mut next = Vec::new();
         if self.plan.deploys_file() && !self.plan.goes_back() && self.progress.lost.is_none() {
-            next.push("to finish it, run the same deploy again".into());
+            next.push("to finish, run the same deploy again".into());
         }
         next.push(
             Command::Resume(self.plan.change_name(), Vec::new()) + " lists the choices: continue, roll back or keep",

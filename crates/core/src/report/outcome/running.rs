@@ -51,7 +51,7 @@ fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
         let health = world.health(&task.service_id)?;
         match health.state {
             HealthState::Ok | HealthState::Finished => None,
-            own if own.is_trouble() && task.was_failing => Some(format!("{name} was failing before, and still is")),
+            own if own.is_trouble() && task.was_failing => Some(format!("{name} was already failing, and still is")),
             _ => Some(format!("{name}{}", state(health, true))),
         }
     };
@@ -187,14 +187,12 @@ fn job_state(world: &World, job: &Service, plan: &Plan, progress: &Progress, at:
     Some(match world.timeline(job).job_state() {
         JobState::Completed if !progress.carries(at) => return None,
         JobState::Completed if is_done => "has completed",
-        JobState::Completed => "has completed, and that migration stays",
+        JobState::Completed => "has completed, and its effects are not rolled back",
         JobState::Running => "is still running",
-        JobState::Pending => "has not started, and will once it has a node",
+        JobState::Pending => "is waiting for a node",
         JobState::Retrying => "has failed, and Docker keeps retrying it",
         JobState::Repeating => "has completed, and Docker keeps starting it again",
-        JobState::Failed if job.mode.is_job() => {
-            "has failed; Docker runs it again whenever a manager becomes the leader"
-        }
+        JobState::Failed if job.mode.is_job() => "has failed; Docker runs it again after each leader election",
         JobState::Failed => "has failed, and Docker does not retry it",
     })
 }

@@ -34,7 +34,7 @@ use crate::swarm::{GroupKey, Service, ServiceId, is_postgres};
 use crate::time::{Time, age};
 use crate::world::World;
 
-pub const OLD_BASE: &str = "its base image is outdated";
+pub const OLD_BASE: &str = "the base image is outdated";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
@@ -256,7 +256,7 @@ impl Outdated {
     /// Says why newer versions are not known. That holds for a moving name too, which otherwise counts as checked.
     pub(crate) fn why_no_versions(&self) -> Option<&str> {
         let has_word = ImageRef::parse(&self.image).is_ok_and(|image| image.tag.as_deref().is_some_and(is_word));
-        self.unknown.as_deref().or(has_word.then_some("the tag names no version"))
+        self.unknown.as_deref().or(has_word.then_some("the tag has no version number"))
     }
 
     fn set_build(&mut self, build: Option<&Build>, tag: &str) {
@@ -297,9 +297,9 @@ impl Outdated {
                         && service.keeps_data()
                         && product.is_some_and(|product| is_one_way(product, image, tag));
                     if is_same {
-                        self.offer_notes.push(format!("{tag} is the same image as what runs"));
+                        self.offer_notes.push(format!("{tag} is the same image as the running one"));
                     } else if is_one_way && !changes_data {
-                        self.offer_notes.push(format!("{tag} cannot be undone"));
+                        self.offer_notes.push(format!("an update to {tag} cannot be rolled back"));
                     }
                     self.offers.push(Offer { changes_data, is_one_way, ..offer });
                     break;
@@ -323,14 +323,14 @@ impl Outdated {
     }
 
     pub fn describe_unknown(&self) -> Option<String> {
-        self.unknown.as_ref().map(|why| format!("newer tags are not known: {why}"))
+        self.unknown.as_ref().map(|why| format!("newer tags are unknown: {why}"))
     }
 
     /// Returns the remarks without that on what is not known.
     pub fn known_remarks(&self) -> Vec<String> {
         let mut all = Vec::new();
         let risky = self.offers.iter().find(|offer| offer.changes_data);
-        all.extend(risky.map(|offer| format!("{} changes the format of the data", offer.tag)));
+        all.extend(risky.map(|offer| format!("{} changes the data format", offer.tag)));
         all.extend((self.base_is_old == Some(true)).then(|| OLD_BASE.to_owned()));
         if self.rule.mistakes.is_empty() {
             all.extend(self.rule.hold().filter(|_| !self.offers.is_empty()).map(|hold| hold.why));
@@ -338,7 +338,7 @@ impl Outdated {
         all.extend(self.rule.mistakes.iter().map(|mistake| format!("{}; {}", mistake.why, mistake.hint)));
         all.extend(self.restraint(Level::Minor));
         all.extend_from_slice(&self.offer_notes);
-        all.extend(self.major_move().map(|_| "a refresh takes no new major version".to_owned()));
+        all.extend(self.major_move().map(|_| "a refresh skips new major versions".to_owned()));
         all.extend_from_slice(&self.notes);
         all
     }
@@ -369,7 +369,8 @@ impl Outdated {
     /// Says that a label keeps it below its best offer.
     pub(crate) fn restraint(&self, most: Level) -> Option<String> {
         let (limit, best) = (self.rule.most?, self.best(most)?);
-        (best.size > limit).then(|| format!("{} is beyond the label `{UPDATE_LABEL}={}`", best.name(), limit.label()))
+        (best.size > limit)
+            .then(|| format!("{} is not allowed by the label `{UPDATE_LABEL}={}`", best.name(), limit.label()))
     }
 
     /// Returns the offer of a moving tag that has reached a new major version, and says so.
@@ -390,8 +391,11 @@ impl Outdated {
     /// Lists the tags up to a level that need a backup first, each with the reason.
     pub fn data_risks(&self, most: Level) -> impl Iterator<Item = (&str, &'static str)> {
         self.offers.iter().filter(move |offer| offer.level <= most && offer.risks_data()).map(|offer| {
-            let why =
-                if offer.changes_data { "it changes the data" } else { "it cannot be undone; back up, then pin it" };
+            let why = if offer.changes_data {
+                "it changes the data format"
+            } else {
+                "it cannot be rolled back; back up, then pin it"
+            };
             (offer.tag.as_str(), why)
         })
     }

@@ -12,7 +12,9 @@ impl Outdated {
         let Subject { image, facts, .. } = subject;
         let (tag, text) = (image.tag_or_latest(), image.without_digest());
         let Some(running) = &image.digest else {
-            return self.notes.push("not checked for a new build: it was deployed without a digest".to_owned());
+            return self
+                .notes
+                .push("not checked for a new build: the service was deployed without a digest".to_owned());
         };
         let is_part = |now: &Digest| {
             facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
@@ -43,13 +45,13 @@ impl Outdated {
         }
         self.offer_notes.extend(self.versions.as_ref().map(|versions| versions.describe(tag)));
 
-        let name = format!("what `{tag}` names now");
+        let name = format!("the current build of `{tag}`");
         let nodes = world.candidates(service);
         let is_same = builds.get(&image.text).zip(builds.get(&new)).is_some_and(|(old, new)| {
             !nodes.is_empty() && nodes.iter().all(|node| old.is_same_for(new, &node.platform))
         });
         if is_same {
-            return self.notes.push(format!("{name} is the same image on its nodes"));
+            return self.notes.push(format!("{name} is the same image on the service's nodes"));
         }
         let ends = self.versions.as_ref().and_then(|versions| versions.ends());
         let size = ends.map_or(Some(Level::Digest), |(old, new)| Level::between(image, old, new));

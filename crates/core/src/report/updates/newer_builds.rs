@@ -45,21 +45,24 @@ impl Outdated {
                 (_, Some(coverage)) if let Some(offer) = &offer => {
                     Some(format!("{} is the {}, out of {}", offer.word(), coverage.describe(), coverage.listed))
                 }
-                _ if facts.counts_pulls(&image.text) => {
-                    Some(format!("commits go by their dates, and {} counts each as a pull", image.host))
+                _ if facts.counts_pulls(&image.text) => Some(format!(
+                    "commit tags are ordered by build date, and {} counts each date lookup as a pull",
+                    image.host
+                )),
+                (None, _) => {
+                    Some("commit tags are ordered by build date, and the running image's date is unknown".to_owned())
                 }
-                (None, _) => Some("commits go by their dates, and that of its image is not known".to_owned()),
                 (_, Some(coverage)) => {
-                    Some(format!("what runs is the {}, out of {}", coverage.describe(), coverage.listed))
+                    Some(format!("the running image is the {}, out of {}", coverage.describe(), coverage.listed))
                 }
                 (Some(running), None) => {
-                    is_unordered(running).then(|| "the builds state no times that tell them apart".to_owned())
+                    is_unordered(running).then(|| "the builds have no dates that tell them apart".to_owned())
                 }
             };
         }
         if facts.is_exhausted(&image.host) {
             self.has_failed = true;
-            self.notes.push(format!("{} is rate-limiting requests, so no more dates are read", image.host));
+            self.notes.push(format!("{} is rate-limiting requests, so no more build dates were read", image.host));
         }
     }
 
@@ -82,7 +85,7 @@ impl Outdated {
         let running = rebuilt.replaced_id.as_ref().map_or(service.image(), |id| id.as_str());
         self.date_queries.extend(Build::queries([running], facts));
         self.set_build(Build::of(running, facts).as_ref(), "");
-        let name = format!("what {} names now", short_named(&rebuilt.name));
+        let name = format!("the current build of {}", short_named(&rebuilt.name));
         let offer = Offer::new(Level::Digest, subject.image.tag_or_latest(), rebuilt.name, Some(&local.build));
         let offer = Offer { digest: Some(rebuilt.id), is_local: true, ..offer };
         if self.clears(subject, &name, &offer, None) {

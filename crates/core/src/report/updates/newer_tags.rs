@@ -77,15 +77,17 @@ impl NewerTags {
         let tag = image.tag.as_deref().ok_or("the image has no tag")?;
         match pattern {
             Some(pattern) => Self::by_pattern(tag, tags, &whole_tag(pattern)?),
-            None => {
-                Self::by_form(image, &Release::parse(tag).ok_or_else(|| "the tag names no version".to_owned())?, tags)
-            }
+            None => Self::by_form(
+                image,
+                &Release::parse(tag).ok_or_else(|| "the tag has no version number".to_owned())?,
+                tags,
+            ),
         }
     }
 
     fn by_pattern(tag: &str, tags: &[String], pattern: &Regex) -> Result<Self, String> {
-        let old =
-            numbers_by(pattern, tag).ok_or_else(|| format!("`{tag}` does not fit the pattern of its repository"))?;
+        let old = numbers_by(pattern, tag)
+            .ok_or_else(|| format!("`{tag}` does not match the tag pattern for its repository"))?;
         let mut newer: Vec<_> =
             tags.iter().filter_map(|tag| Some((numbers_by(pattern, tag).filter(|new| *new > old)?, tag))).collect();
         newer.sort();
@@ -139,7 +141,7 @@ impl NewerTags {
             others.push((version, is_as_exact, its.variant == shape.variant, Reverse(tag.len()), tag));
         }
         if !has_kin {
-            return Err("the registry lists no tag of its kind".to_owned());
+            return Err("the registry lists no tags of the same form".to_owned());
         }
         newer.sort();
         let newest = &newer.last().map_or(&old, |(new, _)| new).version;

@@ -1,5 +1,7 @@
 //! Why a newer image is no offer, whether it is a moved tag, a version, a commit or a local build.
 
+use std::time::Duration;
+
 use super::{Level, Offer, Outdated, UpdateRule};
 use crate::history::RolledBack;
 use crate::image::registry::{Build, FactQuery, Facts, has_inherited_date, is_answered};
@@ -74,9 +76,9 @@ impl Outdated {
         let unfit = if offer.is_local {
             None
         } else if offer.built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
-            Some("was built before what runs".to_owned())
+            Some("is older than the running image".to_owned())
         } else if platforms.and_then(Option::as_deref).is_some_and(|platforms| misfits(subject, platforms)) {
-            Some("is not built for the platform of its nodes".to_owned())
+            Some("is not built for the platform of the service's nodes".to_owned())
         } else {
             let why = facts.why_unpullable(&offer.image, world.candidates(service));
             why.map(|why| format!("cannot be pulled: {}", why.text()))
@@ -87,7 +89,8 @@ impl Outdated {
     /// Says that an offer has no build time, if a label asks for an age.
     pub fn lacks_age(&self, offer: &Offer) -> Option<String> {
         let least = self.rule.min_age.filter(|_| offer.built.is_none())?;
-        Some(format!("the age of {} is not known, and `{MIN_AGE_LABEL}` asks for {}", offer.name(), age(least)))
+        let least = in_unit_of(least, least);
+        Some(format!("the age of {} is unknown, and `{MIN_AGE_LABEL}` requires {least}", offer.name()))
     }
 }
 
@@ -112,7 +115,15 @@ impl Offer {
 
 fn youth(rule: &UpdateRule, offer: &Offer, world: &World) -> Option<String> {
     let (least, own) = (rule.min_age?, world.heard?.since(offer.built?));
-    (own < least).then(|| format!("is {} old, and `{MIN_AGE_LABEL}` asks for {}", age(own), age(least)))
+    let (has, needs) = (in_unit_of(least, own), in_unit_of(least, least));
+    (own < least).then(|| format!("is {has} old, but `{MIN_AGE_LABEL}` requires {needs}"))
+}
+
+/// Formats an age in the largest unit that expresses `limit` exactly, so that a young build never looks old enough.
+fn in_unit_of(limit: Duration, time: Duration) -> String {
+    let units: [(u64, &str); 3] = [(86_400, "d"), (3600, "h"), (60, "m")];
+    let (unit, sign) = units.into_iter().find(|(unit, _)| limit.as_secs().is_multiple_of(*unit)).unwrap_or((1, "s"));
+    if time.as_secs() < unit { age(time) } else { format!("{}{sign}", time.as_secs() / unit) }
 }
 
 /// Returns whether an image with these platforms cannot run where a service has to.
@@ -123,4 +134,17 @@ fn misfits(subject: Subject<'_>, platforms: &[Platform]) -> bool {
     let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
     let loses_node = needs_all && nodes.iter().any(|node| admits(&service.editable_fields, node) && !fits(node));
     loses_node || !(nodes.is_empty() || nodes.iter().any(fits))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_age_below_the_limit_never_reads_as_the_limit() {
+        let hours = |count: u64| Duration::from_secs(count * 3600);
+        for (limit, time, shown) in [(36, 36, "36h"), (36, 25, "25h"), (72, 72, "3d"), (72, 71, "2d"), (72, 5, "5h")] {
+            assert_eq!(in_unit_of(hours(limit), hours(time)), shown);
+        }
+    }
 }

@@ -51,7 +51,7 @@ impl UpdateRule {
 
     /// Says why it allows no update at all.
     pub fn hold(&self) -> Option<Problem> {
-        let by_label = |label| Problem::new(format!("the label `{label}` allows no update"), "");
+        let by_label = |label| Problem::new(format!("the label `{label}` blocks updates"), "");
         self.mistakes.first().cloned().or_else(|| self.holding_label.as_ref().map(by_label))
     }
 }

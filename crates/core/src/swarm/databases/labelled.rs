@@ -42,7 +42,7 @@ impl CommandAnswer {
     /// Takes the exit code of a command. Shells and the engine answer 126 and 127 for a program that they cannot start.
     pub fn of_exit(code: i64) -> Self {
         match code {
-            126 | 127 => Self::NotAsked(format!("a program of the command cannot be started (exit code {code})")),
+            126 | 127 => Self::NotAsked(format!("a program in the command cannot be started (exit code {code})")),
             code => Self::Exit(code),
         }
     }

@@ -97,9 +97,9 @@ impl fmt::Display for Refusal {
             }
             Self::Plugin((kind, name)) => write!(f, "no {} plugin `{name}`", kind.to_lowercase()),
             Self::Constraint(constraint) => write!(f, "does not satisfy {constraint}"),
-            Self::Platform => f.write_str("another platform"),
+            Self::Platform => f.write_str("unsupported platform"),
             Self::HostModePort(port) => write!(f, "port {port} in use"),
-            Self::MaxPerNode(most) => write!(f, "has the maximum of {most} per node"),
+            Self::MaxPerNode(most) => write!(f, "already at the limit of {most} per node"),
         }
     }
 }
@@ -433,7 +433,7 @@ mod tests {
         service.needs.plugins.pop();
         assert_eq!(refusal(&node, &service, &arm), "does not satisfy node.labels.disk==ssd");
         node.labels.insert("disk".into(), "ssd".into());
-        assert_eq!(refusal(&node, &service, &arm), "another platform");
+        assert_eq!(refusal(&node, &service, &arm), "unsupported platform");
         let any = sample::editable_fields("r/db:1");
         assert_eq!(refusal(&node, &service, &any), "port 5432/tcp in use");
         service.needs.ports[0].protocol = "udp".into();

@@ -93,7 +93,7 @@ pub enum EarlierRun {
 pub enum Unread {
     #[display("it was not read yet")]
     NotYet,
-    #[display("Docker cannot read what the log driver {_0} writes")]
+    #[display("Docker cannot read logs from the {_0} log driver")]
     Driver(String),
     /// Docker also answers with no lines for a container that was pruned, and for a node whose default driver keeps nothing.
     #[display("it is empty, or Docker cannot read it")]

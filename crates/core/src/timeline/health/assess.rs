@@ -306,8 +306,7 @@ impl<'t> Assessment<'t> {
             Some(run) if self.stays_down(run) => {
                 let sign = self.timeline.server_sign(run).unwrap_or_default();
                 let condition = &service.restart;
-                let text =
-                    format!("ended with exit code 0, and is not restarted (restart condition {condition}); {sign}");
+                let text = format!("exited with code 0, and is not restarted (restart condition {condition}); {sign}");
                 Some(TaskError::of(run.task, text))
             }
             Some(run) => Some(TaskError::of(run.task, run.task.error.to_string())),
@@ -316,7 +315,8 @@ impl<'t> Assessment<'t> {
                 let limit = task.restart_limit.as_ref()?;
                 let restarts = if limit.attempts == 1 { "restart" } else { "restarts" };
                 let within = if limit.window.is_zero() { String::new() } else { format!(" in {}", span(limit.window)) };
-                let text = format!("ended with exit code 0, and used up its {} {restarts}{within}", limit.attempts);
+                let text =
+                    format!("exited with code 0, and reached the limit of {} {restarts}{within}", limit.attempts);
                 Some(TaskError::of(task, text))
             }
         }
@@ -328,7 +328,7 @@ impl<'t> Assessment<'t> {
         match state {
             HealthState::Held | HealthState::HeldLong if timeline.runs.is_empty() => Some("held".to_owned()),
             HealthState::Held | HealthState::HeldLong => {
-                Some(format!("held, {} of {} new", self.new_tasks().count(), self.desired))
+                Some(format!("held, {} of {} tasks updated", self.new_tasks().count(), self.desired))
             }
             HealthState::Pending | HealthState::Updating => waits::describe(timeline, self.running, self.stuck),
             _ if state.is_trouble() && pulls() => waits::describe(timeline, self.running, self.stuck),
@@ -442,7 +442,7 @@ mod tests {
             let health = health(&service, &tasks);
             (health.state, health.error.map(|error| error.text).unwrap_or_default())
         };
-        let said = "ended with exit code 0, and used up its 1 restart";
+        let said = "exited with code 0, and reached the limit of 1 restart";
         for (ran, ago) in [(5, 1), (5, 40), (5, 20_000), (25, 1), (25, 40)] {
             let seen = limited(ServiceMode::Replicated(1), 0, ran, ago);
             assert_eq!(seen, (HealthState::Failing, said.to_owned()), "{ran} s, {ago} s ago");

@@ -305,9 +305,10 @@ mod tests {
         let service = sample::service("web", "reg/web:2");
         let before = ended("old", "reg/web:2", "a", TaskState::Rejected, 300, "No such image: reg/web:2");
         let pulls = |ago| sample::task("new", &service, "a", TaskState::Preparing, ago);
-        for (ago, error, waits) in
-            [(5, Some("No such image: reg/web:2"), None), (120, None, Some("the node pulls or prepares the image"))]
-        {
+        for (ago, error, waits) in [
+            (5, Some("No such image: reg/web:2"), None),
+            (120, None, Some("the node is pulling or preparing the image")),
+        ] {
             let health = of_tasks(&[before.clone(), pulls(ago)], &[sample::node("a")]);
             assert_eq!(health.error.as_ref().map(|error| error.text.as_str()), error, "after {ago} s");
             assert_eq!(health.waits.as_deref(), waits, "after {ago} s");

@@ -44,12 +44,12 @@ pub(super) fn describe(timeline: &Timeline<'_>, running: u64, stuck: Duration) -
     };
     let words = match task.state {
         _ if !task.error.is_empty() => &task.error,
-        TaskState::New if timeline.service.needs_addresses() => "not scheduled yet: it has no network address",
+        TaskState::New if timeline.service.needs_addresses() => "not scheduled yet: the task has no network address",
         TaskState::Ready if task.desired == TaskState::Ready => {
-            "assigned to a node; waits for the old task to stop, or for the restart delay"
+            "assigned to a node; waiting for the old task to stop, or for the restart delay"
         }
-        TaskState::Preparing => "the node pulls or prepares the image",
-        TaskState::Starting => "the container starts, or its health check has not passed yet",
+        TaskState::Preparing => "the node is pulling or preparing the image",
+        TaskState::Starting => "the container is starting, or its health check has not passed yet",
         TaskState::Ready | TaskState::Assigned | TaskState::Accepted => "assigned to a node, not started yet",
         TaskState::New | TaskState::Allocated | TaskState::Pending => "not scheduled yet",
         _ => return None,
@@ -67,7 +67,7 @@ pub(super) fn no_node(timeline: &Timeline<'_>) -> Option<String> {
         nodes if nodes.iter().any(|node| node.takes_tasks()) => return None,
         [] => format!("none satisfies {}", service.constraints.join(" and ")),
         [node] => format!("{} is {}", node.hostname, node.standing()),
-        nodes => format!("none of its {} nodes is ready and active", nodes.len()),
+        nodes => format!("none of the {} eligible nodes is ready and active", nodes.len()),
     };
     Some(clean(&format!("runs on no node: {why}")))
 }
@@ -112,5 +112,5 @@ fn idle_rollout(timeline: &Timeline<'_>, stuck: Duration) -> Option<String> {
     let idle = setting.now.since(tasks.iter().filter_map(|task| task.since).chain(update.started).max()?);
     let delay = if service.rollback().is_some() { service.policy.rollback.delay } else { service.policy.delay };
     let is_late = idle >= delay + service.policy.monitor + stuck;
-    (old > 0 && is_late).then(|| format!("the rollout has replaced no task for {}; {old} left", span(idle)))
+    (old > 0 && is_late).then(|| format!("the update has not replaced a task for {}; {old} left", span(idle)))
 }

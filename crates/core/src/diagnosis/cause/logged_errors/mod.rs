@@ -145,13 +145,13 @@ fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remed
     // A proxy that follows the swarm stops calling a replaced task by itself, after a few seconds.
     if to_unused_addresses(world, service).is_some_and(|stale| stale.last.since(stale.oldest) >= USUAL_START) {
         return step(
-            format!("restart {name}, so that it looks the address up again"),
+            format!("restart {name} so that it resolves the address again"),
             Command::Redeploy(name, Vec::new()),
         )
         .into();
     }
     if words.topic == Topic::Disk && !world.is_sampling() {
-        return step("measure the disks", Command::MeasureNodes(name)).into();
+        return step("check the disk usage of the nodes", Command::MeasureNodes(name)).into();
     }
     if let Some(check) = check_outside_host(world, service, words) {
         return check.into();

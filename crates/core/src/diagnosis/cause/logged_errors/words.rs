@@ -13,8 +13,8 @@ impl Attribution<'_> {
             Some(Cause::Service(server)) => format!("{text}, likely because of {}", server.name),
             Some(Cause::Job(job)) => format!("{text}, since the job {} ran", job.name),
             Some(_) if is_inherited => format!("{text}, since an earlier deploy"),
-            Some(_) => format!("{text}, since its deploy"),
-            None if self.clears_deploy() => format!("{text}, older than its deploy"),
+            Some(_) => format!("{text}, since the last deploy"),
+            None if self.clears_deploy() => format!("{text}, since before the last deploy"),
             None => text.to_owned(),
         })
     }
@@ -29,33 +29,35 @@ impl Attribution<'_> {
             (Cause::Service(server), _) => format!("likely: {}.", server.describe()),
             (Cause::Job(job), _) => {
                 format!(
-                    "likely: the job {}. The errors began when it ran, and a rollback does not undo a job.",
+                    "likely: the job {}. The errors began when the job ran, and a rollback does not undo a job.",
                     job.name
                 )
             }
             (Cause::Deploy(deploy), None) => {
                 let reason = match suspect.link? {
-                    Link::Inherited => "The errors began with that deploy, and no later one has ended them.",
-                    _ => "The new tasks have had these errors from their start.",
+                    Link::Inherited => "The errors began with that deploy, and no later deploy has fixed them.",
+                    _ => "The new tasks have logged these errors since they started.",
                 };
-                format!("likely: its own deploy{}. {reason}", deploy.describe(", which changed its"))
+                format!("likely: the deploy{}. {reason}", deploy.describe(", which changed"))
             }
             // Only the numbers of failed requests were compared, so their reason may be new.
             (_, Some(Objection::TroubleIsOlder)) if self.error?.explained.is_some() => {
-                "not known. The previous revision failed such requests too.".to_owned()
+                "unknown. These requests failed with the previous revision too.".to_owned()
             }
             (_, Some(Objection::TroubleIsOlder)) => {
-                "not its last deploy: the previous revision logged this error too.".to_owned()
+                "not the last deploy: the previous revision logged this error too.".to_owned()
             }
-            (_, Some(Objection::RolledBack)) => "not its last deploy: the error went on after the rollback.".to_owned(),
+            (_, Some(Objection::RolledBack)) => {
+                "not the last deploy: the error continued after the rollback.".to_owned()
+            }
             (_, Some(Objection::RanWell(time))) => {
-                format!("not known. The tasks of its last deploy first ran for {} without this error.", span(time))
+                format!("unknown. After the last deploy, the tasks ran for {} without this error.", span(time))
             }
             (_, Some(Objection::EndedInRollout)) => {
-                "not known. The error has not occurred since the rollout ended.".to_owned()
+                "unknown. The error has not occurred since the rollout ended.".to_owned()
             }
             (_, Some(Objection::OtherHost)) => {
-                "not known. The errors began with its last deploy, but they are about another host.".to_owned()
+                "unknown. The errors began with the last deploy, but they refer to another host.".to_owned()
             }
             _ => return None,
         }))

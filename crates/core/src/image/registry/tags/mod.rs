@@ -577,7 +577,7 @@ mod tests {
         );
         assert_eq!(of("17.8-spock5.0.5-standard-1").here, Some(ImageRunState::Before));
         assert_eq!(of("17.10-spock5.0.10-debug-1").here, Some(ImageRunState::Failed));
-        assert_eq!(of("latest").constancy.why(), "it names no version");
+        assert_eq!(of("latest").constancy.why(), "it has no version number");
 
         source.names = None;
         let alone = candidates(&source);

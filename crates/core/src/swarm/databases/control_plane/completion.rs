@@ -53,11 +53,11 @@ impl DatabaseSpec {
     /// If the file lacks a part of the spec, or describes another state of it.
     pub fn complete(&mut self, file: &Value, keeps_secrets: bool) -> Result<SpecCompletion, String> {
         if file.get("state").is_some() || file.get("database").is_some() {
-            return Err("it is an answer of the control plane, which lacks the secrets too".to_owned());
+            return Err("the file is a control plane response, which lacks the secrets too".to_owned());
         }
         let file = file.get("spec").unwrap_or(file);
         if file["database_name"] != self.spec["database_name"] {
-            return Err(format!("its `database_name` is not `{}`", text(&self.spec["database_name"])));
+            return Err(format!("the file's `database_name` is not `{}`", text(&self.spec["database_name"])));
         }
         let mut taken = Vec::from_iter(take_memory(&mut self.spec, file, "the database")?);
         taken.extend(take_azure_keys(&mut self.spec, file, "the database")?);
@@ -66,7 +66,7 @@ impl DatabaseSpec {
             for part in each(&mut self.spec, list) {
                 let name = format!("{word} {}", text(&part[key]));
                 let given = entries(&file[list]).iter().find(|given| given[key] == part[key]);
-                let given = given.ok_or_else(|| format!("it lacks {name}"))?;
+                let given = given.ok_or_else(|| format!("the file lacks {name}"))?;
                 taken.extend(take_memory(part, given, &name)?);
                 taken.extend(take_azure_keys(part, given, &name)?);
                 if list == "services" && !keeps_secrets {
@@ -127,7 +127,7 @@ fn take_azure_keys(part: &mut Value, given: &Value, name: &str) -> Result<Option
         let is_same =
             |other: &&Value| ["type", "azure_account", "azure_container"].iter().all(|key| other[key] == read[key]);
         let found = repositories(given).map(|(_, other)| other).filter(is_same).find(|other| !lacks_azure_key(other));
-        keys.push((place, found.ok_or_else(|| format!("it lacks the {what}"))?[AZURE_KEY].clone()));
+        keys.push((place, found.ok_or_else(|| format!("the file lacks the {what}"))?[AZURE_KEY].clone()));
     }
     let taken = (!keys.is_empty()).then_some(what);
     for (place, key) in keys {
@@ -140,10 +140,10 @@ fn take_azure_keys(part: &mut Value, given: &Value, name: &str) -> Result<Option
 
 fn take_memory(part: &mut Value, given: &Value, name: &str) -> Result<Option<String>, String> {
     let Some(read) = rounded_memory(part) else { return Ok(None) };
-    let exact = given["memory"].as_str().ok_or_else(|| format!("it lacks the `memory` of {name}"))?;
+    let exact = given["memory"].as_str().ok_or_else(|| format!("the file lacks the `memory` of {name}"))?;
     if !is_about(read, bytes(exact)) {
         return Err(format!(
-            "the `memory` of {name} is {} there, and about {} now",
+            "the `memory` of {name} is {} in the file, but currently about {}",
             text(&exact.into()),
             text(&read.into())
         ));
@@ -226,7 +226,7 @@ mod tests {
         assert!(spec.losses(true).contains(&"the key of an Azure repository".to_owned()));
         let mut file = spec.spec.clone();
         file["restore_config"]["repository"][AZURE_KEY] = json!("k1");
-        assert_eq!(spec.clone().complete(&file, true).unwrap_err(), "it lacks the `azure_key` of db node n2");
+        assert_eq!(spec.clone().complete(&file, true).unwrap_err(), "the file lacks the `azure_key` of db node n2");
         file["nodes"][1]["backup_config"]["repositories"][1][AZURE_KEY] = json!("k2");
         spec.complete(&file, true).unwrap();
         assert_eq!(spec.spec, file);

@@ -97,8 +97,8 @@ impl Instance {
         let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
         match &self.error {
             Some(error) => error.clone(),
-            None if !self.is_known() => "the control plane does not hear from its host".to_owned(),
-            None if known.is_empty() => "it reports no state".to_owned(),
+            None if !self.is_known() => "the control plane has lost contact with the host".to_owned(),
+            None if known.is_empty() => "no state reported".to_owned(),
             None => known.join(", "),
         }
     }
@@ -108,7 +108,7 @@ impl InstanceTrouble {
     pub(crate) fn describe(&self) -> String {
         match self {
             Self::Error(error) => error.clone(),
-            Self::NoPrimary => "its db node has no primary".to_owned(),
+            Self::NoPrimary => "the db node has no primary".to_owned(),
             Self::NotReplicated(to) => format!("replication to {} is down", join_names(to, NAMED)),
         }
     }
@@ -139,14 +139,14 @@ impl ManagedDatabase {
         let silent: Vec<&String> = self.order.iter().filter(|db_node| self.is_silent(db_node)).collect();
         let names = join_names(&silent, NAMED);
         (!silent.is_empty())
-            .then(|| format!("replication to {names} is not checked: the control plane does not hear from {names}"))
+            .then(|| format!("replication to {names} is not checked: the control plane has lost contact with {names}"))
     }
 
     /// Says how far the db nodes replicate, after a restart that has not made it worse.
     pub fn describe_replication(&self) -> String {
         let down = self.describe_down().map(|down| format!("{down}, as before"));
         let gaps: Vec<String> = down.into_iter().chain(self.describe_unchecked()).collect();
-        if gaps.is_empty() { "the db nodes replicate".to_owned() } else { gaps.join("; ") }
+        if gaps.is_empty() { "Spock replication between the db nodes works".to_owned() } else { gaps.join("; ") }
     }
 
     /// True if the writes of a db node do not reach another one.
@@ -189,7 +189,8 @@ impl ManagedDatabase {
             return Some(InstanceTrouble::Error(error.clone()));
         }
         if self.is_degraded() && instance.state != "available" {
-            let why = format!("the control plane calls it {}, and its database degraded", instance.state);
+            let why =
+                format!("the control plane reports the instance as {}, and the database as degraded", instance.state);
             return Some(InstanceTrouble::Error(why));
         }
         let is_settled = self.activity().is_none() && self.instances_of(own).all(Instance::is_known);

@@ -61,7 +61,7 @@ impl DatabaseSpec {
     pub fn of(database: &Value) -> Result<Self, String> {
         let nodes = entries(&database["spec"]["nodes"]);
         if nodes.is_empty() || !nodes.iter().all(|node| node["name"].is_string()) {
-            return Err("the control plane's answer has no spec with db nodes".to_owned());
+            return Err("the control plane's response has no spec with db nodes".to_owned());
         }
         Ok(Self { spec: database["spec"].clone(), tenant: database["tenant_id"].clone() })
     }

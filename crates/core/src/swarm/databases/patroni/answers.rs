@@ -325,7 +325,7 @@ mod tests {
             "replication": [{"application_name": "b", "state": "streaming"}], "patroni": scope});
         let mut all = [seen(1, primary), seen(2, replica(25, 9000)), seen(3, replica(24, 7000))];
         let entry = |name: &str, role: &str, number: u8| json!({"name": name, "role": role, "state": "running", "lag": 0, "api_url": format!("http://10.0.1.{number}:8008/patroni")});
-        for (end, third) in [(6000, "has diverged"), (7000, "does not stream")] {
+        for (end, third) in [(6000, "has diverged"), (7000, "not streaming")] {
             let reply = all[0].reply.as_mut().unwrap();
             reply.cluster =
                 json!({"members": [entry("a", "leader", 1), entry("b", "replica", 2), entry("c", "replica", 3)]});
@@ -345,7 +345,7 @@ mod tests {
         let xlog = json!({"received_location": 8192, "replayed_location": 9000});
         let replica = json!({"state": "running", "role": "replica", "xlog": xlog, "patroni": {"scope": "db"}});
         let found = survey(&[seen(1, leader), seen(2, replica)], Source::Port, None, Time(0));
-        assert_eq!(found.clusters[0].gate(&"id2".into(), None), MemberCheck::Passed("streams, and has caught up"));
+        assert_eq!(found.clusters[0].gate(&"id2".into(), None), MemberCheck::Passed("is streaming, and has caught up"));
     }
 
     fn primary(system: &str) -> Value {

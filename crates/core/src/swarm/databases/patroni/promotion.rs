@@ -40,18 +40,18 @@ impl Promotion {
         }
         let is_over = now >= self.since + NEW_PRIMARY;
         match (&self.server, member.state) {
-            (_, MemberState::Down) => PromotionCheck::Failed("its server stopped"),
-            (None, _) if is_over => PromotionCheck::Failed("it never took writes"),
+            (_, MemberState::Down) => PromotionCheck::Failed("PostgreSQL stopped"),
+            (None, _) if is_over => PromotionCheck::Failed("it never accepted writes"),
             (Some(_), MemberState::Unknown) => {
                 self.lapses += 1;
                 if self.lapses > LAPSES {
-                    PromotionCheck::Failed("its server does not answer")
+                    PromotionCheck::Failed("PostgreSQL does not respond")
                 } else {
                     PromotionCheck::Watching
                 }
             }
-            (Some(first), _) if *first != server => PromotionCheck::Failed("its server started again"),
-            (Some(_), MemberState::Replica) => PromotionCheck::Failed("it lost the role"),
+            (Some(first), _) if *first != server => PromotionCheck::Failed("PostgreSQL restarted"),
+            (Some(_), MemberState::Replica) => PromotionCheck::Failed("it lost the primary role"),
             (Some(_), MemberState::Primary) if is_over => PromotionCheck::Passed,
             _ => PromotionCheck::Watching,
         }

@@ -126,7 +126,7 @@ impl Member {
     fn where_to_look(&self) -> Hint {
         match &self.service_name {
             Some(name) => Hint::server_logs(name),
-            None => format!("look at the log of {}, which runs outside this swarm", self.title).into(),
+            None => format!("check the log of {}, which runs outside this swarm", self.title).into(),
         }
     }
 
@@ -158,14 +158,14 @@ impl PatroniCluster {
         }
         // A member without a container has stopped answering already.
         if self.is_failsafe && !rule.allows_no_dcs && member.task.is_some() {
-            let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
+            let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes stop";
             return Way::Blocked(Code::DcsDown, Problem::new(why, "fix the DCS first"));
         }
         let may_crash = |member: &Member| {
             !member.has_failed && (member.has_just_started || (member.is_silent_leader() && member.has_answered))
         };
         if now.goes_back && !now.has_lasted && self.members.len() > 1 && self.leader().is_some_and(may_crash) {
-            return Way::Unsettled("the primary's server may have crashed; watching whether it does again");
+            return Way::Unsettled("PostgreSQL may have crashed on the primary; watching for another crash");
         }
         let is_waiting = |other: &&Member| now.waiting.iter().any(|service| other.is(service));
         let role = |member: &Member| PlannedRole::of(self, member);
@@ -201,12 +201,12 @@ impl PatroniCluster {
     /// Returns what keeps the cluster from being whole.
     fn gap(&self) -> Option<String> {
         if self.primary().is_none() {
-            let why = if self.is_leaderless { "the cluster has no primary" } else { "the primary does not answer" };
+            let why = if self.is_leaderless { "the cluster has no primary" } else { "the primary does not respond" };
             return Some(why.to_owned());
         }
         let broken = self.members.iter().filter(|member| !member.works());
         let broken: Vec<String> = broken.map(|member| format!("{}: {}", member.title, member.describe())).collect();
-        (!broken.is_empty()).then(|| format!("the cluster is not whole ({})", broken.join("; ")))
+        (!broken.is_empty()).then(|| format!("the cluster is degraded ({})", broken.join("; ")))
     }
 
     fn not_whole(&self, why: String) -> Problem {
@@ -237,57 +237,58 @@ impl PatroniCluster {
         let candidates: Vec<_> = able.into_iter().filter_map(Member::named).collect();
         let why = match primary.named() {
             _ if others().next().is_none() && rule.stopped > 0 => {
-                return Way::Clear(Some("it is the last member that runs: writes stop until the cluster starts again"));
+                return Way::Clear(Some("this is the last running member: writes stop until the cluster starts again"));
             }
             _ if others().next().is_none() => {
-                return Way::Clear(Some("it is the only member: writes stop until it is back"));
+                return Way::Clear(Some("this is the only member: writes stop until it is back"));
             }
             _ if now.has_failed => "the new image has failed in another member",
             Some(leader) if !candidates.is_empty() => return Way::SwitchOver { leader, candidates },
-            _ if !others().any(Member::works) => "no replica streams",
+            _ if !others().any(Member::works) => "no replica is streaming",
             _ if others().all(|other| other.is_nofailover) => {
                 return Way::Clear(Some("all replicas are `nofailover`: writes stop until the primary is back"));
             }
             _ if self.is_synchronous => "no synchronous replica can take over",
-            _ => "no replica that streams can take over",
+            _ => "no streaming replica can take over",
         };
         if rule.allows_no_replica {
             return Way::Clear(Some("the primary stops without a switchover, as allowed"));
         }
-        let why = format!("{why}: if the primary stops, a stale member may be promoted, and rows are lost");
+        let why = format!("{why}: if the primary stops, a stale member may be promoted, which loses rows");
         Way::Blocked(Code::NoReplicaStreams, self.not_whole(why))
     }
 
     /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
     /// showed just before. Health endpoints and equal timelines prove neither.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
-        let logs = self.member(service).map_or_else(|| "look at its server's log".into(), Member::where_to_look);
+        let logs = self.member(service).map_or_else(|| "check the PostgreSQL log".into(), Member::where_to_look);
         let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));
         let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
             let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);
-            return waits(if is_down { "PostgreSQL does not run" } else { "its Patroni does not answer" }, logs);
+            return waits(if is_down { "PostgreSQL is not running" } else { "Patroni does not respond" }, logs);
         };
-        let Some(primary) = self.primary() else { return waits("the cluster has no primary that answers", logs) };
+        let Some(primary) = self.primary() else { return waits("the cluster has no responding primary", logs) };
         let mark = mark.into_iter().chain(primary.position).min();
         match member.streams {
             _ if member.is_primary() => MemberCheck::Passed("runs as the primary"),
             Some(true) if mark.is_some() && member.position >= mark => {
-                MemberCheck::Passed("streams, and has caught up")
+                MemberCheck::Passed("is streaming, and has caught up")
             }
-            _ if member.is_delayed && member.works() => MemberCheck::Passed(
-                "replays later than it receives, as a delayed replica does; it was not seen to catch up",
-            ),
+            _ if member.is_delayed && member.works() => {
+                MemberCheck::Passed("replays with a delay, like a delayed replica, and was not seen to catch up")
+            }
             None if member.works() => MemberCheck::Passed("runs, and replays from the archive"),
-            Some(true) => waits(&format!("it is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
-            _ if member.has_diverged => waits("it has diverged from the primary", self.reinit(member).into()),
-            _ => waits("it does not stream", logs),
+            Some(true) => waits(&format!("the replica is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
+            _ if member.has_diverged => waits("the replica has diverged from the primary", self.reinit(member).into()),
+            _ => waits("the replica is not streaming", logs),
         }
     }
 
     fn reinit(&self, member: &Member) -> String {
         let name = quoted(member.name.as_deref().unwrap_or("MEMBER"));
         format!(
-            "`patronictl reinit {} {name}` in a member discards its data and copies the primary's",
+            "`patronictl reinit {} {name}`, run in any member, replaces that replica's data with a copy of the \
+                 primary's",
             quoted(&self.scope)
         )
     }

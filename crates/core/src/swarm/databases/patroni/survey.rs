@@ -217,18 +217,18 @@ impl Member {
     pub fn describe(&self) -> String {
         let role = match self.state {
             MemberState::Primary => return "primary".to_owned(),
-            MemberState::Down => return "PostgreSQL does not run".to_owned(),
-            MemberState::Unknown => "its role is not known",
+            MemberState::Down => return "PostgreSQL is not running".to_owned(),
+            MemberState::Unknown => "role unknown",
             MemberState::Replica if self.is_synchronous => "synchronous replica",
             MemberState::Replica => "replica",
         };
         let stream = match self.streams {
             Some(true) => ", streams",
             Some(false) if self.has_diverged => ", has diverged",
-            Some(false) => ", does not stream",
+            Some(false) => ", not streaming",
             None if self.is_nostream => ", replays from the archive",
             None if self.state == MemberState::Unknown => "",
-            None => ", not known to stream",
+            None => ", streaming state unknown",
         };
         format!("{role}{stream}{}", self.lag.map(|lag| format!(", lag {}", size(lag))).unwrap_or_default())
     }
