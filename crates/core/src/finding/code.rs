@@ -47,311 +47,374 @@ macro_rules! codes {
 codes! {
     // The pin document.
     PinSyntax = "pin-syntax", "error":
-        "The pin document is not valid TOML at this place; everything else in it still counts.";
+        "The pin document has a TOML syntax error at this position. pinnace still reads the rest of the document.";
         "a key without a value: `=` is missing";
-        "Fix the line; the rest of the text is kept.";
+        "Fix the line.";
         "TOML 1.0, toml.io";
-    PinUnknown = "pin-unknown", "error if a pin or a setting may be lost because of it, otherwise warning or info":
-        "A key or a section of the pin document is unknown here.";
+    PinUnknown = "pin-unknown", "error if a pin or a setting could be lost as a result; otherwise warning or info":
+        "The pin document contains an unknown key or section, such as a misspelled service name.";
         "database/storefront has no db node `n4`";
-        "Correct the name; the hint has the nearest one, or lists them.";
+        "Correct the name. The hint suggests the closest match, or lists the valid names.";
         "pinnace's pin document";
-    PinShadowed = "pin-shadowed", "error if two names of one service get different images, otherwise warning or info":
-        "A pin has no effect, because another pin decides the image of all its services.";
-        "it is pinned twice, as `[service.shop_api]` and as `[service.api]`, with different images";
-        "Keep one pin for a service, or clear the more specific pin.";
+    PinShadowed = "pin-shadowed", "error if one service is pinned to different images under two names; otherwise \
+         warning or info":
+        "A pin has no effect, because another pin overrides it for every service that it covers.";
+        "the service is pinned twice, as `[service.shop_api]` and as `[service.api]`, with different images";
+        "Keep one pin per service, or clear the more specific pin.";
         "pinnace's pin document";
     ReferenceSyntax = "reference-syntax", "error":
-        "The image reference is malformed; the finding points at the mistake.";
+        "The image reference is malformed. The finding shows where the mistake is.";
         "a repository name is lower case";
-        "Write `[registry[:port]/]repository[:tag][@sha256:…]`.";
+        "Use the form `[registry[:port]/]repository[:tag][@sha256:…]`.";
         "distribution/reference, the grammar the Docker Engine uses";
     NoTag = "no-tag", "error":
-        "The reference has neither tag nor digest. Docker would use `latest`, whatever that names when a node pulls it.";
-        "image \"ghcr.io/acme/api\" names neither a tag nor a digest";
+        "The image reference has neither a tag nor a digest. Docker would use `latest`, so each node would run \
+         whichever build is `latest` when that node pulls.";
+        "image \"ghcr.io/acme/api\" has neither a tag nor a digest";
         "Add a tag.";
         "Docker's documentation of image names: an absent tag means `latest`";
 
     // The registry.
     NotFound = "image-not-found", "error":
-        "The registry has no such image: a node that lacks it cannot start it.";
+        "The image does not exist in the registry. Tasks cannot start on any node that has no cached copy.";
         "image \"ghcr.io/acme/api:2.9\" could not be verified: ghcr.io has no `2.9` of `acme/api`";
-        "Check the spelling, and that the build was pushed.";
+        "Check the tag, and that the image was pushed.";
         "OCI distribution-spec, MANIFEST_UNKNOWN; the words are those of pgEdge control-plane pull request 401";
-    Broken = "image-broken", "error; warning for a rollback that some nodes can pull":
-        "The registry lists the image, but lacks a part of it: a node that does not have it yet cannot start it.";
-        "image \"ghcr.io/acme/api:2.9\" cannot be pulled: ghcr.io lists it, but its manifest for linux/amd64 is missing";
-        "Push it again, or choose another image. Keep the registry's clean-up from deleting the untagged manifests below an index.";
+    Broken = "image-broken", "error; warning for a rollback if some nodes can pull the image":
+        "The registry lists the image, but part of the image is missing, such as the manifest for one platform. Tasks \
+         cannot start on a node that needs that part and has no cached copy.";
+        "image \"ghcr.io/acme/api:2.9\" cannot be pulled: ghcr.io lists it, but its manifest for linux/amd64 is \
+         missing";
+        "Push the image again, or choose another one. Make sure that the registry's cleanup does not delete the \
+         untagged manifests of multi-platform images.";
         "OCI distribution-spec: a manifest may be deleted although an index lists it";
     Denied = "image-denied", "error":
-        "The registry refuses the credentials used here.";
+        "The registry refuses the credentials that pinnace uses.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io refuses the credentials used here";
-        "Log in again: run `docker login`, or log in from the console.";
+        "Log in again with `docker login`, or from the console.";
         "OCI distribution-spec, DENIED and UNAUTHORIZED";
-    NoCredentials = "no-credentials", "error; warning for an image that ran here":
-        "The registry requires a login, and pinnace has none. The services have credentials of their own.";
+    NoCredentials = "no-credentials", "error; warning if the image has already run in the service":
+        "The registry requires credentials, and pinnace has none. Services store their own registry credentials, so \
+         the nodes may still be able to pull.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io requires a login, and pinnace has none";
         "Run `docker login` as the user that runs pinnace, or log in from the console.";
         "OCI distribution-spec, authentication";
     Unreachable = "registry-unreachable", "error":
         "The registry could not be reached, or did not answer in time.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io cannot be reached: connection refused";
-        "Check its name, the network and its certificate. Restarts work only where the image is cached.";
+        "Check the registry's host name, its certificate and the network. Until the registry is back, tasks can \
+         restart only on nodes that have the image cached.";
         "observed on Docker Engine 20.10: a pull that fails is a rejected task";
-    RateLimited = "registry-rate-limit", "error; warning for an image that ran here":
-        "The registry is rate-limiting requests from this machine. The nodes' pulls may reach the same limit.";
+    RateLimited = "registry-rate-limit", "error; warning if the image has already run in the service":
+        "The registry is rate-limiting requests from this machine. The nodes may hit the same limit when they pull.";
         "image \"nginx:1.29\" could not be verified: docker.io is rate-limiting requests";
-        "Wait, or log in: most registries allow logged-in users more requests.";
+        "Wait, or log in. Most registries have higher limits for authenticated users.";
         "HTTP 429; Docker Hub's limits, docs.docker.com/docker-hub/usage/pulls";
     RegistryFailed = "registry-failed", "error":
-        "The registry answered with an error.";
+        "The registry returned an error.";
         "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io is temporarily unavailable (HTTP 503)";
         "Try again, or check the registry's status page.";
         "HTTP 5xx, and answers that break the OCI distribution-spec";
     Disagree = "registry-engine-disagree", "warning":
-        "The registry gives pinnace one answer, and the engine, which pulls as the nodes do, another.";
-        "ghcr.io has @1f2e3d4c here, but the engine sees @9a8b7c6d";
-        "Check the engine's mirrors, proxy, insecure registries and credentials.";
+        "pinnace and the Docker daemon get different answers from the registry. Nodes pull the same way as the daemon, \
+         so they may get a different image, or none.";
+        "pinnace gets @1f2e3d4c from ghcr.io, but Docker gets @9a8b7c6d";
+        "Check the Docker daemon's registry mirrors, proxy, insecure registries and credentials.";
         "Docker Engine API, /distribution/{name}/json";
 
     // Platforms.
-    PlatformMissing = "platform-missing", "error if none of its nodes can run it (global: if it loses one); warning if a task may land on a node that cannot, or on an older variant of 32-bit ARM; otherwise info":
-        "The image has no variant for the platform of a node that may run it.";
+    PlatformMissing = "platform-missing", "error if no eligible node can run the image, or if a global service would \
+         lose a node; warning if a task may be placed on a node that cannot run the image, or that has an older \
+         variant of 32-bit ARM; otherwise info":
+        "The image is not built for the platform of a node that the service can be placed on.";
         "image \"acme/api:2.8\" is built for linux/arm64, not for mgr-1 (linux/amd64)";
-        "Push the missing platform, or choose a tag that has it.";
+        "Push a build for the missing platform, or choose a tag that includes it.";
         "swarmkit's platform filter: the task stays pending";
     PlatformsUnknown = "platforms-unknown", "info":
-        "The platforms of the image are not known; the plan removes the platform filter.";
+        "pinnace cannot tell which platforms the image supports, so the plan removes the service's platform filter.";
         "the platforms of image \"ghcr.io/acme/api:2.8\" are not known";
-        "Make sure that the image runs on these nodes.";
+        "Make sure that the image runs on all of the service's nodes.";
         "OCI image-spec: a manifest need not name a platform";
     ChildManifest = "child-manifest", "warning":
-        "The digest is that of one platform's image, not of the index that the tag names: nodes of other platforms cannot run it.";
-        "@5e6f7a8b is the linux/amd64 part of `17.9-spock5.0.6-standard-2`, not the whole image";
-        "Pin the index: the hint has its digest.";
+        "The digest belongs to the image for a single platform, not to the multi-platform index that the tag points \
+         to. Nodes with other platforms cannot run that image.";
+        "@5e6f7a8b is only the linux/amd64 image of `17.9-spock5.0.6-standard-2`, not the multi-platform index";
+        "Pin the digest of the index, which the hint shows.";
         "OCI image-spec, image index";
 
     // Versions.
     VersionMismatch = "version-mismatch", "error":
-        "The versions in the image's tag are not the requested ones.";
+        "The PostgreSQL or Spock version in the image's tag differs from the version that the pins request.";
         "image tag postgres version 18.3 does not match spec version 17.9";
-        "Pin an image of the version, or change `postgres_version` and `spock_version`.";
+        "Pin an image of the requested version, or change `postgres_version` and `spock_version`.";
         "pgEdge control-plane, version check of custom images (pull request 431)";
-    VersionUnknown = "version-unknown", "error if the pin requests the manifest's image, otherwise info":
-        "The version manifest has no image for the version, or the tag does not show its versions.";
+    VersionUnknown = "version-unknown", "error if the pin takes its image from the manifest; otherwise info":
+        "pgEdge's version manifest has no image for the requested version, or the image's tag does not include its \
+         versions.";
         "unsupported postgres version 17.99";
-        "Request a version that the manifest has, or pin an image by its reference.";
+        "Request a version that the manifest lists, or pin an image by its reference.";
         "pgEdge control-plane, version manifest";
     VersionUnstable = "version-unstable", "warning":
-        "The version manifest marks this image as under development.";
+        "pgEdge's version manifest marks this image as under development.";
         "the version manifest marks 17.11-spock5.0.10-standard-1 as under development";
         "Pin a stable image of the same version.";
         "pgEdge control-plane, `stability` of the version manifest";
-    MajorJump = "major-jump", "error; warning for an upgrade in place, a rollback, a tag that moved, or an unknown version":
-        "The product's version differs from the last one that ran here in a way that changes its data. The version comes from the image's variables, such as `PG_MAJOR`, or else from its tag.";
-        "it last ran healthy on 16; 17 requires a data migration";
-        "Follow the product's advice in the hint, or stay on the version that runs.";
+    MajorJump = "major-jump", "error; warning for an in-place upgrade, a rollback, a new digest for the same tag, or \
+         an unknown version":
+        "The new version uses a different data format than the version that last ran in the service, for example \
+         PostgreSQL 17 after 16. pinnace reads the version from the image's environment variables, such as `PG_MAJOR`, \
+         and otherwise from the tag.";
+        "the service last ran healthy on 16; 17 requires a data migration";
+        "Follow the upgrade advice in the hint, or stay on the current version.";
         "the upgrade notes of each product, such as PostgreSQL's \"Upgrading a PostgreSQL Cluster\"";
     OneWayUpdate = "one-way-update", "warning":
-        "The older server refuses the data once the newer one has started, so the update cannot be undone.";
+        "The update cannot be rolled back. Once the newer server has started, the older version refuses the data.";
         "Elasticsearch 8.17.0 refuses the data once 8.17.4 has started";
-        "Back up first. If the service's failure action is `rollback`, set it to `pause`, also in its stack file.";
+        "Make a backup first. If the service's failure action is `rollback`, change it to `pause`, both in the service \
+         and in the stack file.";
         "pinnace's databases";
     OldImageGone = "old-image-gone", "warning":
-        "The registry no longer has the image that the service runs, and some of its nodes have no copy, so the update cannot be rolled back.";
-        "no rollback: the registry no longer has 1.5.0, and not all of its nodes have a copy";
-        "Push the image again from a node that runs it, or accept that you cannot go back.";
+        "The update cannot be rolled back. The registry no longer has the service's current image, and some of the \
+         service's nodes have no cached copy.";
+        "cannot be rolled back: the registry no longer has 1.5.0, and some nodes have no copy";
+        "Push the current image again from a node that runs it, or accept that you cannot roll back.";
         "pinnace's rollbacks";
     SpockSetting = "spock-setting", "warning":
-        "From PostgreSQL 15.19, 16.15, 17.11 and 18.5 on, Spock replicates only if `output_plugin_libraries` lists `spock_output`. An older server does not start with that setting. A new image alone changes no setting.";
+        "Starting with PostgreSQL 15.19, 16.15, 17.11 and 18.5, Spock replicates only if `output_plugin_libraries` \
+         lists `spock_output`. Older versions do not start with that setting. Changing the image does not add or \
+         remove the setting.";
         "on PostgreSQL 17.11, Spock replicates only if `output_plugin_libraries` lists `spock_output`";
-        "Make the change with `--via control-plane`, which needs 0.10.1 or later. Without a control plane, edit the setting together with the image.";
+        "Make the change with `--via control-plane`, which needs control plane 0.10.1 or later. Without a control \
+         plane, change the setting together with the image.";
         "pgEdge's control plane, version 0.10.1; Spock's README";
     Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
-        "The version, prerelease or build is older than the last one that ran healthy here. A date and a version are compared by year.";
+        "The version, prerelease or build is older than the last one that ran healthy in the service. If one tag is a \
+         date and the other a version number, pinnace compares the years of the two builds.";
         "17.9 is older than 17.10, which ran healthy here";
-        "Pin the newer version, or acknowledge it.";
+        "Pin the newer version, or acknowledge the warning.";
         "PostgreSQL release notes: minor releases may need steps that an older one does not know";
     FamilyChange = "family-change", "warning":
-        "The base system under PostgreSQL differs from that of the last image that ran healthy here, or only one of the tags names it: sorting and extensions may differ.";
-        "from alpine to another base: the C library may sort text differently, and indexes on text may be corrupt";
-        "Choose a tag on the same base, or reindex.";
+        "The PostgreSQL image has a different base system than the last image that ran healthy, such as Debian instead \
+         of Alpine, or only one of the two tags specifies a base. Text may sort differently, which can corrupt \
+         indexes, and extensions may differ.";
+        "the image changes from alpine to another base: text may sort differently, which can corrupt indexes";
+        "Choose a tag with the same base, or reindex after the update.";
         "PostgreSQL wiki, \"Locale data changes\"";
     DiffersFromManifest = "differs-from-manifest", "info":
-        "The image is not the one that the version manifest has for this version.";
-        "not the manifest image for 17.9_5, which is 17.9-spock5.0.6-standard-2";
-        "Do nothing if this is intended.";
+        "pgEdge's version manifest lists a different image for this version.";
+        "the version manifest lists another image for 17.9_5: 17.9-spock5.0.6-standard-2";
+        "No action is needed if you chose this image on purpose.";
         "pgEdge control-plane pull request 401";
     EqualsManifest = "equals-manifest", "info":
-        "The image is the one in the version manifest: the pin changes nothing now, and keeps it when the manifest changes.";
-        "it is the manifest image for 17.9_5; this pin keeps it fixed";
+        "The pinned image is the one that pgEdge's version manifest lists. The pin makes no difference now, but keeps \
+         the service on this image when the manifest changes.";
+        "this is the manifest image for 17.9_5; the pin keeps it even if the manifest changes";
         "Set `image = \"manifest\"` to follow the manifest instead.";
         "pgEdge control-plane pull request 401";
     NewerBuild = "newer-build", "info":
-        "The version manifest has a newer build for the same version.";
+        "pgEdge's version manifest lists a newer build of the same version.";
         "the manifest has a newer build for 17.10_5: 17.10-spock5.0.10-standard-1";
-        "Pin it when convenient.";
+        "Pin the newer build when convenient.";
         "pgEdge control-plane, version manifest";
     NewerVersion = "newer-version", "info":
-        "The version manifest has a newer version within the same major versions.";
+        "pgEdge's version manifest lists a newer version with the same PostgreSQL and Spock major versions.";
         "published upstream: version 17.10_5 as 17.10-spock5.0.10-standard-1";
-        "Pin it when convenient.";
+        "Pin the newer version when convenient.";
         "pgEdge control-plane, available upgrades";
     ManifestOld = "manifest-old", "info":
-        "The version manifest could not be loaded again: pinnace uses an older copy.";
+        "pgEdge's version manifest could not be reloaded, so pinnace uses an older copy.";
         "https://…/version-manifest.json: connection refused; using an older copy (2026-11-19T21:00:00Z)";
-        "Check its address in the configuration.";
+        "Check the manifest's address in the configuration.";
         "pgEdge control-plane: a failed refresh keeps the current manifest";
 
     // Tags and digests.
     FloatingTag = "floating-tag", "warning":
-        "The pin keeps the tag floating: each node runs what the tag names when it pulls, and nodes may differ.";
-        "`16` names a major version only, and the pin keeps it floating";
-        "Remove `floating = true`: the plan then fixes the digest.";
+        "The pin uses a tag without a digest. Each node runs whichever build the tag points to when that node pulls, \
+         so nodes may run different builds.";
+        "`16` names a major version only, and the pin does not lock it to a digest";
+        "Remove `floating = true` to pin the digest.";
         "Docker's documentation of `docker service update --image`";
-    TagDigest = "tag-digest-disagree", "info if the tag is one that moves or the image ran here; a warning otherwise, and if a fixed tag is new beside the running digest":
-        "The tag now points to a different digest than the pinned one. The engine uses the digest and ignores the tag.";
-        "`17.9-spock5.0.6-standard-2` names @1f2e3d4c now; the pinned @9a8b7c6d will run";
-        "Write the tag that belongs to the digest, or the digest that belongs to the tag.";
+    TagDigest = "tag-digest-disagree", "warning; info if the tag is expected to change, such as `latest`, or if the \
+         image has already run in the service and you are not only changing the tag beside the running digest":
+        "The reference has both a tag and a digest, and the tag now points to a different digest. Docker uses the \
+         digest and ignores the tag.";
+        "`17.9-spock5.0.6-standard-2` now points to @1f2e3d4c, but the pinned digest @9a8b7c6d will run";
+        "Correct the tag or the digest so that they match.";
         "observed on Docker Engine 20.10: with tag and digest the tag is ignored";
     TagMoved = "tag-moved", "info":
-        "The tag of the running image now points to a different image than when it was deployed.";
-        "`16` names @1f2e3d4c now; @9a8b7c6d runs";
-        "Pin the tag again to run what it names now.";
+        "The registry has a new digest for the tag that the service runs.";
+        "`16` now points to @1f2e3d4c; the service runs @9a8b7c6d";
+        "Pin the tag again to run the new build.";
         "OCI distribution-spec: a tag may be moved";
     DigestGone = "digest-gone", "warning":
-        "The registry no longer has the running image, lacks a part of it, or blocks it: it restarts only on nodes that have it cached.";
-        "@9a8b7c6d runs, but ghcr.io no longer has it";
-        "Push it again, or change to an image that exists.";
+        "The running image can no longer be pulled, because the registry has deleted it, has lost part of it, or \
+         blocks it. Tasks can restart only on nodes that have the image cached.";
+        "the service runs @9a8b7c6d, but ghcr.io no longer has it";
+        "Push the image again, or update the service to an image that exists.";
         "OCI distribution-spec: manifests may be deleted";
-    BuildUnknown = "build-unknown", "warning; info if the build of one task is kept":
-        "A redeploy of a tag without a digest may start another build. Only a task's own node knows which one it runs.";
+    BuildUnknown = "build-unknown", "warning; info if pinnace keeps the build that one of the tasks runs":
+        "The service's image has no digest, so a restart may start a different build. Only the node that runs a task \
+         knows which build that task uses.";
         "the build that runs is not known; `latest` names @1f2e3d4c now, which may be another";
-        "Connect to a manager that runs one of its tasks, pin the build that you want, or take the tag's with `--newest`.";
+        "Connect to a manager that runs one of the service's tasks, or pin the build that you want. To use the tag's \
+         current build, add `--newest`.";
         "observed on Docker Engine 20.10: each node resolves a bare tag on its own";
     RunsByTag = "runs-by-tag", "info":
-        "The service's image has no digest; the next restart may pull another image.";
+        "The service's image has no digest, so the next restart may pull a different build.";
         "acme/api:2.8 has no digest; the next restart may pull another image";
-        "Pin it with its digest, so that restarts use the same image.";
+        "Pin the image by digest, so that restarts use the same build.";
         "observed on Docker Engine 20.10: each node resolves a bare tag on its own";
 
     // What is in the image.
     BaseOutdated = "base-outdated", "info":
-        "The image was built on an older build of its base image.";
-        "2.8 is built on an older debian:12, which is now @9a8b7c6d (built 2026-11-07)";
+        "The image's base image has been updated since the image was built.";
+        "2.8 is based on an older build of debian:12; the latest is @9a8b7c6d (built 2026-11-07)";
         "Rebuild the image, then pin the new tag.";
         "OCI image-spec annotations, org.opencontainers.image.base.name and .base.digest";
     NoCommand = "no-command", "error":
-        "The image has no command, and the service sets none: it cannot start. Extension-only images have no command.";
-        "image \"acme/x-ext:1.0\" has neither entry point nor command: an extension-only image cannot run as a service";
-        "Pin the server's image.";
+        "The image has no entrypoint or command, and the service does not set one, so tasks cannot start. This is \
+         typical of images that contain only a PostgreSQL extension.";
+        "image \"acme/x-ext:1.0\" has no entrypoint or command: an extension-only image cannot run as a service";
+        "Pin an image that contains the server.";
         "OCI image-spec, config: Entrypoint and Cmd";
     ContractBroken = "contract-broken", "error; warning if the contract could not be checked":
-        "The image breaks the contract that the pins set for it.";
+        "The image breaks a rule of the contract that the pins specify with `contract`.";
         "contract service: the label org.opencontainers.image.source is missing";
-        "Fix the image, or remove `contract`.";
+        "Fix the image, or remove `contract` from the pins.";
         "the contract's file; `pinnace inspect REF --contract NAME` checks all of its rules";
 
     // Its place.
     NoNodeFits = "no-node-fits", "error":
-        "No node satisfies the service's placement constraints. The engine compares them as text.";
+        "No node satisfies the service's placement constraints. Docker compares constraints as text, so `amd64` does \
+         not match `x86_64`.";
         "no node satisfies node.platform.arch==amd64";
-        "Fix the constraint or the nodes' labels first; the finding names the spelling that fits, if there is one.";
+        "Fix the constraint or the node labels first. If another spelling would match a node, the hint shows it.";
         "swarmkit's scheduler: the task stays pending";
-    NoRoom = "no-room", "error; warning if only some of the tasks fit":
-        "The nodes have no room for the new tasks: too few resources for what they reserve, a host port or plugin that is missing, or `max_replicas_per_node`. With start-first the new task needs room beside the old one.";
+    NoRoom = "no-room", "error; warning if there is room for some of the tasks":
+        "The new tasks cannot be scheduled. The nodes have too few resources for the service's reservations, a host \
+         port is in use, a plugin is missing, or `max_replicas_per_node` is reached. A start-first update also needs \
+         room for the new task while the old one still runs.";
         "start-first needs room for one more task, and no node has it: node-1 (port 5432/tcp in use)";
-        "Make room first, or update stop-first, so that the old task frees its place.";
+        "Make room on a node, or update stop-first so that the old task frees its resources.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2: the task stays pending";
     NodeRejects = "node-rejects", "warning; info in a rollback":
-        "A node has rejected tasks of the service, and nothing shows that the cause is gone: it could not pull the image, or lacks a bind source, for example. Docker still prefers that node for new tasks, because it has the fewest.";
-        "new tasks may be rejected, as earlier ones were: wrk-1, wrk-2 could not pull the image";
-        "Fix the cause first, for example with `pinnace set SERVICE --send-credentials`. If you have already fixed it on the node, acknowledge the warning: it ends once a task has run there.";
+        "A node has rejected tasks of this service, and there is no sign that the cause was fixed. For example, the \
+         node could not pull the image, or the source of a bind mount is missing. Docker still prefers that node for \
+         new tasks, because it runs the fewest.";
+        "earlier tasks were rejected, and new ones may be too: wrk-1, wrk-2 could not pull the image";
+        "Fix the cause first, for example with `pinnace set SERVICE --send-credentials`. If you have already fixed the \
+         node, acknowledge the warning. The warning disappears once a task has run on that node.";
         "observed on Docker Engine 28.5.2: a missing image and a missing bind source are no filters of the scheduler";
-    NodeNotReady = "node-not-ready", "error if no other node is left, warning for global services":
-        "A node that would run the service is down, paused or drained: the old task would stop, and the new one stay pending.";
+    NodeNotReady = "node-not-ready", "error if no other node is available; otherwise warning for a global service":
+        "A node that should run the service is down, paused or drained. The old task would stop, and the new task \
+         would stay pending.";
         "mgr-3 (ready, pause) accepts no new tasks: the old task would stop and the new one stay pending";
-        "Make the node available first: `pinnace node activate NODE`.";
+        "Make the node available first, with `pinnace node activate NODE`.";
         "observed on Docker Engine 20.10";
     SecretMissing = "secret-missing", "error":
-        "The service's spec names a secret or a config that was removed. The engine refuses every update of this spec.";
-        "its spec names the secret db-password-1, which was removed";
-        "Replace the reference with `docker service update --secret-rm` and `--secret-add`, or `--config-rm` and `--config-add`.";
+        "The service refers to a secret or config that was removed. Docker refuses every update while the reference \
+         remains.";
+        "the service uses the secret db-password-1, which was removed, so Docker refuses every update";
+        "Replace the reference with `docker service update --secret-rm` and `--secret-add`, or `--config-rm` and \
+         `--config-add`.";
         "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
-    RolloutActive = "rollout-active", "warning; info for a rollback; error for a new replica count":
-        "The service's rollout is running or paused; any edit resumes it. A one-shot that has completed has none, although Docker says `paused`.";
-        "the rollout of its last update is paused; this plan replaces it";
-        "Wait for it to end, or roll back; otherwise the engine compares all its tasks with the new spec.";
+    RolloutActive = "rollout-active", "warning; info for a rollback; error when scaling":
+        "The service has a rollout that is in progress or paused, and any change to the service resumes it. This does \
+         not apply to a completed one-off service, even if Docker reports `paused`.";
+        "the service's last rollout is paused; this plan replaces it";
+        "Wait for the rollout to end, or roll back. If you continue, Docker replaces every task that differs from the \
+         new spec.";
         "observed on Docker Engine 20.10";
-    WillRunAgain = "will-run-again", "warning; info for a rollback, unless that stops a run":
-        "The service is a job or a one-shot that the change would run again.";
-        "it never restarts: the change runs it again";
-        "Leave it out if running it twice does harm.";
+    WillRunAgain = "will-run-again", "warning; info for a rollback, unless the rollback interrupts a run":
+        "The service is a job or a one-off service, and the change would run it again.";
+        "the service has restart condition `none`: this change runs it again";
+        "Leave the service out of the change if it is not safe to run twice.";
         "observed on Docker Engine 20.10";
     KeepsExiting = "keeps-exiting", "warning; info for a rollback":
-        "The service's tasks end with exit code 0 again and again, although its restart condition is `any`. A change counts such an end as a failure.";
-        "its tasks end with exit code 0 again and again: if the new ones do too, the change counts them as failed";
-        "If that is how the service works, apply with `--on-failure continue`: it then keeps the new tasks.";
+        "The service's tasks keep exiting with code 0, and are restarted because the restart condition is `any`. \
+         During a change, pinnace counts such an exit as a failure.";
+        "the tasks keep exiting with code 0: if the new tasks do too, they count as failed";
+        "If these exits are normal for the service, add `--on-failure continue` to keep the new tasks.";
         "Docker Engine API, RestartPolicy: `any` also restarts tasks that succeeded";
     DangerousPolicy = "update-policy", "warning; info for a rollback":
-        "The update policy in force can stop more tasks than expected. Or it rolls a one-shot back when its task ends.";
-        "its update policy replaces all tasks at once (parallelism 0)";
+        "The service's update policy can take down more tasks than you expect, because it replaces all tasks at once \
+         or continues after failures. For a one-off service, the policy would roll the update back when the task \
+         exits.";
+        "the update policy replaces all tasks at once (parallelism 0)";
         "Run `docker service update --update-parallelism 1 --update-failure-action pause SERVICE` first.";
         "Docker Engine API, UpdateConfig";
     WillBeOverwritten = "will-be-overwritten", "info; warning if a database instance is stopped or started":
-        "Another tool owns this service and will replace its image or its number of replicas.";
-        "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with `--resolve-image changed` or `never` and the file's image is unchanged";
-        "Make the same change there: `pinnace pins GROUP --permanent` prints what to write.";
+        "Another tool manages this service, such as `docker stack deploy` or the pgEdge control plane, and will \
+         overwrite the image or replica count.";
+        "the next `docker stack deploy` may restore the stack file's image";
+        "Make the same change in that tool's configuration. `pinnace pins GROUP --permanent` prints the lines to add.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
     NoBackup = "no-backup", "info":
-        "A service has the label `pinnace.backup`, but is updated without a backup: it is failing, has no running task, or you passed `--allow no-backup`.";
+        "The service has a `pinnace.backup` label, but is updated without a backup. This happens if the service is \
+         failing, if it has no running task, or if you passed `--allow no-backup`.";
         "the `pinnace.backup` command does not run: the service is failing";
         "If the update may change the data, make a backup yourself first.";
         "the service's labels and tasks";
     OtherUpdater = "other-updater", "info":
-        "Shepherd or Gantry runs in the swarm. It gives services the build that their tag names, and so may undo a rollback.";
+        "Shepherd or Gantry runs in the swarm. These tools update services to the current build of their tag, so they \
+         may undo a rollback.";
         "Shepherd (ops_shepherd) may undo a rollback to the earlier build of `latest`";
-        "Stop it, or take the service out of its list, until the tag names a build that works.";
+        "Stop the updater, or exclude the service from it, until the tag points to a working build.";
         "the documentation of Shepherd and of Gantry";
     NotScalable = "not-scalable", "error":
-        "The service has no replica count: it is global, or a job.";
+        "The service cannot be scaled, because global services and jobs have no replica count.";
         "it runs one task on each of its nodes: it has no replica count";
-        "Change its placement constraints, or which nodes take tasks.";
+        "Change the service's placement constraints, or the availability of nodes.";
         "Docker Engine API: only a replicated service has `Replicas`";
     DatabaseReplicas = "database-replicas", "error":
-        "More than one task would write to the same database. A volume for each slot (`{{.Task.Slot}}`) is not shared. `--allow` overrides this, except for pgEdge instances.";
-        "it is a PostgreSQL instance of db node n1: two database servers on one data directory destroy it";
-        "Keep it at 1; for more servers add replicas that have their own data.";
+        "More than one task would write to the same database files. Per-task volumes, named with `{{.Task.Slot}}`, do \
+         not count as shared. You can override this error with `--allow`, except for pgEdge instances.";
+        "it is a PostgreSQL instance of db node n1: two database servers on one data directory corrupt the data";
+        "Keep the service at 1 replica. For more servers, set up database replication with separate data for each.";
         "PostgreSQL documentation, \"Creating a Database Cluster\"; pgEdge control plane: one task for each instance";
-    DatabaseStartFirst = "database-start-first", "error; warning if only Docker's automatic rollback has that order":
-        "The update order of a database is start-first: the new server would start on the data directory of the old one. That holds for a volume for each slot too, because the new task has the same slot. `--allow` overrides this, except for pgEdge instances.";
-        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers would run on one data directory";
+    DatabaseStartFirst = "database-start-first", "error; warning if only Docker's automatic rollback is start-first":
+        "The database's update order is start-first, so the new server would start on a data directory that the old \
+         server still uses. Per-task volumes do not help, because the new task has the same slot. You can override \
+         this error with `--allow`, except for pgEdge instances.";
+        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers \
+         would run on one data directory";
         "Add `--stop-first`, and set `order: stop-first` in the stack file.";
         "Dokploy/dokploy issue 4560; confirmed on Docker Engine 28.5.2";
     DatabaseSlowStop = "database-slow-stop", "warning":
-        "The stop grace period of a database is a minute or more. Even stop-first, Docker waits only a minute for the old task: if the server needs longer, the new one starts on the same data directory.";
-        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and may take 120 s to stop: after 60 s Docker starts the new server beside it";
-        "If it can take that long, scale it to 0, make the change, and scale it back. Otherwise acknowledge it.";
+        "The database has a stop grace period of a minute or more. Docker waits only one minute for the old task, even \
+         in a stop-first update. If the old server takes longer to stop, the new server starts on the same data \
+         directory.";
+        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and may take 120 s to stop: Docker starts the new \
+         server after 60 s anyway";
+        "If stopping can take that long, scale the service to 0, make the change, and scale it up again. Otherwise, \
+         acknowledge the warning.";
         "SwarmKit's restart supervisor; confirmed on Docker Engine 28.5.2";
-    SharedStorage = "shared-storage", "warning; in the deploy of a file, info":
-        "The tasks write to bind mounts or named volumes: a new task shares them with the current ones, or finds those of its own node.";
-        "its tasks write to `/srv/uploads`: new ones write to the same data, or to that of another node";
-        "Make sure that the program allows both.";
+    SharedStorage = "shared-storage", "warning; info when deploying a stack file":
+        "The service writes to bind mounts or named volumes. A new task on the same node shares that data with the \
+         existing tasks, while a task on another node sees different data.";
+        "the tasks write to `/srv/uploads`: new tasks share that data, or see other data on another node";
+        "Make sure that the application can handle both cases.";
         "Docker documentation: volumes of the `local` driver, and bind mounts, belong to their node";
     FallsBack = "falls-back", "info":
-        "A pin in force is cleared; the finding names the image that the service falls back to, and its source.";
-        "its pin is cleared: falls back to pgedge-postgres:17.9-spock5.0.6-standard-2, the manifest image for 17.9_5 (built in)";
-        "Roll back instead, or pin another image.";
+        "The plan clears a pin. The finding shows which image the service uses instead, and where that image comes \
+         from.";
+        "the pin is cleared: the service falls back to pgedge-postgres:17.9-spock5.0.6-standard-2, the manifest image \
+         for 17.9_5 (built in)";
+        "If you do not want that image, roll back instead, or pin another image.";
         "pgEdge control-plane: a database without an image of its own uses the manifest's";
     PinsCleared = "pins-cleared", "warning":
-        "The plan clears pins in force, and no `--unpin` names them.";
+        "The plan clears existing pins that you did not list with `--unpin`. A pin file replaces all existing pins, so \
+         any pin that the file omits is cleared.";
         "the plan clears 2 pins: `image`, `[node.n1]`";
-        "Add them to the pins to keep them, or acknowledge it; `--unpin` clears a pin without this warning.";
+        "To keep the pins, add them to the new ones. To clear them, acknowledge the warning, or use `--unpin`.";
         "pinnace's pins: a pin file replaces all pins of its group";
     Drifted = "drifted", "info":
-        "The service does not run the image of its pin in force: another tool, or the engine, changed it. In a plan that accepts drift, also what a service has again after a rollback took it out.";
-        "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another tool, maybe the pgEdge control plane";
-        "Plan the pin again with `--drift`, or pin what runs with `--drift=accept`; pinnace plans neither automatically.";
+        "The service does not run its pinned image, because another tool or Docker itself changed the image. A plan \
+         that accepts drift also uses this finding for anything that was rolled back and has since returned.";
+        "pinned to 17.9-spock5.0.6-standard-2, but runs my-custom-image: changed by another tool, maybe the pgEdge \
+         control plane";
+        "Restore the pinned image with `--drift`, or pin the running image with `--drift=accept`. pinnace does neither \
+         automatically.";
         "pinnace's pins: a plan contains only what you edited";
 
     // The plan.
@@ -360,400 +423,517 @@ codes! {
         "nothing to do: no pin differs from the pins in force";
         "Edit the pins first.";
         "pinnace's plans";
-    NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec anyway; error if you name a target, or if the copy of the revision that worked is gone":
-        "No earlier image is proven to have run well here, or every revision that the engine still has failed.";
+    NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec anyway; error if you specify a \
+         target, or if Docker no longer has the revision that worked":
+        "pinnace found nothing to roll back to. Either no earlier image is known to have run well in the service, or \
+         every revision that Docker still has failed.";
         "nothing to do: no earlier image is known to have run well in shop_api";
-        "Choose one of the images that the service had (`--to`), or pin the image it should run.";
+        "Choose one of the service's earlier images with `--to`, or pin the image that the service should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
-    OtherEdit = "other-edit", "warning; info if the edit came after the image that is rolled back":
-        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. The plan does not undo that edit, so new tasks would have it too, and its write makes the engine drop the previous spec.";
-        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may take down the only running task";
-        "Roll back the whole revision first (`pinnace rollback`), as long as the engine has a copy of it.";
+    OtherEdit = "other-edit", "warning; info if the edit was made after the deploy of the image that is rolled back":
+        "Something other than the image has changed, such as an environment variable, and the plan keeps that edit. \
+         Either no task has run well since the edit, or the rollback's target image ran without it. New tasks get the \
+         edit too, and applying the plan overwrites the previous spec that Docker keeps.";
+        "environment (DB_URL) changed, and no task is known to have run well since; this plan keeps that edit, and may \
+         take down the only running task";
+        "Roll back the whole revision first with `pinnace rollback`, while Docker still has a copy of it.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
-    PartMissing = "part-missing", "warning; error if nothing is left to restore, if a release lacks it, or if you name a part that does not differ":
-        "A part of the earlier revision names a secret, a config or a network that was removed. The plan restores the rest.";
+    PartMissing = "part-missing", "warning; error if nothing else is left to restore, if a release cannot be restored \
+         without the part, or if you select a part that has not changed":
+        "Part of the earlier revision cannot be restored, because it refers to a secret, config or network that was \
+         removed. The plan restores the other parts.";
         "secret.db_pw cannot be restored: the secret db_pw_v2 was removed";
-        "Create it again and deploy it: a new one with the same name does not take its place by itself.";
-        "the engine refuses a spec that names a removed id";
+        "Create the secret, config or network again, then deploy the service. Docker refers to these by ID, so a new \
+         one with the same name is not used automatically.";
+        "Docker refuses a spec that names a removed id";
     NewCombination = "new-combination", "warning":
-        "You took some parts of an earlier revision and left others out, and the service is not known to have run that way.";
+        "You chose to restore only some parts of an earlier revision, and the service is not known to have run with \
+         that combination.";
         "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-        "Take every part (`--with all`), or make sure that they work together.";
-        "the engine's tasks";
+        "Restore all parts with `--with all`, or make sure that the combination works.";
+        "Docker's tasks";
     DatabaseMounts = "database-mounts", "warning":
-        "A change gives a database another mount, or another data directory through a setting such as `PGDATA`. Its server may then start on older data, or on none.";
+        "The change gives a database a different mount, or a different data directory through a setting such as \
+         `PGDATA`. The server may then start with older data, or with an empty directory.";
         "it is a database, and this restores the mount /data (pg_new → pg_old): it may start on other data";
-        "Check where the newest data is. In a rollback, `--without mounts` keeps the current mounts.";
+        "Check where the newest data is. In a rollback, add `--without mounts` to keep the current mounts.";
         "pinnace's rollbacks";
     SameDeploy = "same-deploy", "info":
-        "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone unless you add them.";
+        "Healthy services in the stack were probably deployed together with the failing ones: in the same change, or \
+         within two minutes. The plan does not roll back the healthy services unless you add them.";
         "likely the same deploy also changed api, web; they run, and stay";
-        "Add them with `--whole-deploy`, or with the key that the plan names, if they need the version of the others.";
-        "the times of the engine's last updates";
+        "If the services need matching versions, add `--whole-deploy`. In the console, press the key that the plan \
+         shows.";
+        "the times of Docker's last updates";
     NotTheImage = "not-the-image", "warning":
-        "A rollback would replace tasks that run well with the same image and template as those that fail or are missing; or undo an edit after which the service ran well.";
-        "1.1.0 runs well in 1 task, so that may not be the cause; this plan replaces it too";
-        "Find the cause first: a node, or something that the service needs at its start.";
-        "the engine's tasks";
-    LikelyCause = "likely-cause", "warning":
-        "The rollback takes a service because others that use it began to fail after its deploy. It is an info if that service fails too, or if you named it.";
+        "A rollback may not fix the problem. Either some tasks run well with the same image and settings as the \
+         failing or missing ones, or the service ran well after the edit that would be undone. The rollback replaces \
+         healthy tasks too.";
+        "1.1.0 runs well in 1 task, so it may not be the cause; this plan replaces that task too";
+        "Find the cause first. Check the nodes, and anything that the service needs at startup.";
+        "Docker's tasks";
+    LikelyCause = "likely-cause", "warning; info if the service is failing too, or if you named it in the command":
+        "The rollback includes this service because other services that depend on it started to fail after its last \
+         deploy.";
         "it looks healthy, but its last deploy likely breaks shop_api, shop_worker";
-        "Read the reasons in `pinnace why`, and acknowledge.";
+        "Check the evidence with `pinnace why`, then acknowledge the warning.";
         "the diagnosis";
-    OtherCause = "other-cause", "warning; info if the service runs, and only logs errors":
-        "The trouble of this service did not begin with its deploy, or another service or a node is a better suspect.";
+    OtherCause = "other-cause", "warning; info if the service is running and only logs errors":
+        "Rolling back this service will probably not help. The problem did not start with the service's last deploy, \
+         or another service or a node is the more likely cause.";
         "its own rollback will likely not help; likely cause: shop_redis was scaled to 0";
-        "Fix that first.";
+        "Fix the cause that the finding describes first.";
         "the diagnosis";
     MayNotHelp = "may-not-help", "info":
-        "Something speaks against the last deploy of this service as the cause of its trouble.";
+        "There is evidence that the service's last deploy did not cause the problem, so the rollback may not help.";
         "the rollback may not help: the first known failure came 5 min after its last deploy, too late to blame that";
-        "Read `pinnace why SERVICE` first.";
+        "Run `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":
-        "A service is already failing. If it is one of several in an edit of pins and fails with the new image too, all of them are rolled back. A deploy keeps the others.";
-        "it is already failing, so it will likely fail with the new image too, which undoes the other updates";
-        "Update it alone first, or apply with `--on-failure continue`.";
-        "the engine's tasks";
-    LeftoverHold = "leftover-hold", "info; warning if a rollout waits behind it":
-        "The service has the endless update delay of a canary's hold, and no change holds it. The plan removes that delay.";
+        "The service was failing before this change. When you change the pins of several services and this one still \
+         fails with its new image, all of them are rolled back. In the deploy of a stack file, the other services keep \
+         their updates.";
+        "the service is already failing; if the new image fails too, the other updates are rolled back";
+        "Update this service alone first, or add `--on-failure continue`.";
+        "Docker's tasks";
+    LeftoverHold = "leftover-hold", "info; warning if the delay is stalling a rollout":
+        "To hold a canary, pinnace gives the service an endless update delay. The service still has that delay, \
+         although no change is holding a canary. The plan removes the delay.";
         "its update policy has the endless delay of an earlier hold; it gets the policy from before that hold";
-        "If tasks wait behind it, they get the image of the spec. Use `--to` if they should get another one.";
+        "Any waiting tasks get the image in the service's current spec. To give them another image, use `--to`.";
         "the service's spec, and the journal";
     FailedHere = "failed-here", "warning":
-        "This image failed here before, or was rolled back.";
+        "This image has failed in this service before, or was rolled back.";
         "2.9 failed here before";
-        "Find the reason first, in the history and the logs.";
-        "pinnace's history, and the engine's task history";
+        "Find out why first, in the history and the logs.";
+        "pinnace's history, and Docker's task history";
     FailsElsewhere = "fails-elsewhere", "warning":
-        "This image fails now in another service of the cluster, or has failed or was rolled back in one.";
-        "17.10-spock5.0.10-debug-1 fails now in n2 of database/storefront";
-        "Find the reason in the logs of that service first, or pin another image.";
-        "the engine's tasks, and pinnace's history";
+        "This image is failing in another service in the swarm, or has failed or been rolled back there.";
+        "17.10-spock5.0.10-debug-1 is failing in n2 of database/storefront";
+        "Check the other service's logs first, or pin another image.";
+        "Docker's tasks, and pinnace's history";
     NotKnownToRun = "not-known-to-run", "warning":
-        "A rollback goes to an image that the service had, and nothing proves that it ran: no change, no console and no task that lived long enough.";
+        "The service had the rollback's target image before, but there is no proof that the image worked. No pinnace \
+         change or console saw it running, and no task ran long enough.";
         "1.6 is not known to have run well here";
-        "Choose an image that ran with `--to`, or check this one in the history and the logs.";
-        "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was stopped";
+        "Use `--to` to choose an image that is known to have worked, or check this image in the history and the logs.";
+        "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was \
+         stopped";
     NoEarlierImage = "no-earlier-image", "warning":
-        "A healthy service has no earlier image, or a stack's newest deploy changed none. The rollback undoes that deploy's variables, ports or labels.";
+        "There is no image to roll back: a healthy service has no earlier image, or the stack's latest deploy changed \
+         no image. The rollback would undo that deploy's changes to environment variables, ports or labels instead.";
         "the last deploy changed no image, so this undoes its other edits";
-        "Add `--last-deploy`, or name the parts with `--with`.";
-        "the engine's previous spec";
+        "Confirm with `--last-deploy`, or select the parts to restore with `--with`.";
+        "Docker's previous spec";
     NewerEdit = "newer-edit", "info":
-        "A rollback restores the previous image, and leaves ports or labels that changed after it.";
+        "The rollback restores the previous image, but keeps ports or labels that were changed later.";
         "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
-        "Add `--last-deploy` to undo the deploy that changed them instead.";
-        "the engine keeps one previous spec";
-    SkipsDeploy = "skips-deploy", "warning; info for a release, for a deploy that failed, and if you name the change to undo":
-        "A rollback goes back past a deploy that is not known to have failed: the previous spec, an image that ran, or a rollout that Docker completed.";
+        "To undo the deploy that changed the ports or labels instead, add `--last-deploy`.";
+        "Docker keeps one previous spec";
+    SkipsDeploy = "skips-deploy", "warning; info if a release or a failed deploy is skipped, or if you specify the \
+         change to undo":
+        "The rollback skips a more recent deploy that may have worked. That deploy can be the previous spec, an image \
+         that ran, or a rollout that Docker completed.";
         "this goes back past 1.1, which may have worked";
-        "Choose that deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after other tools' deploys, so that they are kept.";
-        "the engine's events and previous spec, and pinnace's history";
+        "Choose the skipped deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after you deploy \
+         with other tools, so that pinnace records those deploys.";
+        "Docker's events and previous spec, and pinnace's history";
     OldPassword = "old-password", "warning":
-        "A rollback or a restore brings back a password or a secret that a working deploy had replaced.";
-        "this brings back a password or secret that a working deploy replaced: DB_PASSWORD";
-        "Keep the current one with `--without`.";
+        "The rollback or restore would bring back an old password or secret that a successful deploy replaced. The old \
+         value may have leaked, or may no longer work.";
+        "this plan restores an old password or secret that a successful deploy replaced: DB_PASSWORD";
+        "Keep the current value with `--without`.";
         "the names of variables, and passwords in addresses";
     OnlyInJournal = "only-in-journal", "warning":
-        "A rollback leads to an image of which only the journal says that the service had it. Whoever may create configs in the swarm can write that.";
+        "The journal is the only evidence that the service ever had the rollback's target image. Anyone who can create \
+         configs in the swarm can write journal entries.";
         "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
-        "Check the image and who wrote the entry: `pinnace inspect` shows the image, `pinnace history` the change.";
-        "pinnace's journal: the engine keeps few old tasks, and this machine's log only what was done or seen from here";
+        "Check the image with `pinnace inspect`, and check who made the change with `pinnace history`.";
+        "pinnace's journal: Docker keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
-        "A rollback leads to a different repository than the one the service runs from.";
-        "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 by root)";
-        "Check that this is the right repository: `pinnace inspect` shows the image.";
+        "The rollback's target image comes from a different repository than the current image.";
+        "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 \
+         by root)";
+        "Check that you trust the repository. `pinnace inspect` shows the image's details.";
         "pinnace's rollbacks: another repository may be anybody's";
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
-        "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
+        "The plan restarts several members of a database cluster in turn, but pinnace cannot tell which member is the \
+         primary, or whether a replica has caught up.";
         "the primary instance is not known";
-        "Put the primary last in the plan (`--order`) and pause after each step (`--step`), or label its service `pinnace.role=primary` once, the others `replica`. With the label `pinnace.ready`, pinnace checks each member itself.";
+        "Put the primary last with `--order`, and pause after each step with `--step`. Alternatively, label the \
+         primary `pinnace.role=primary` and the others `pinnace.role=replica`. If you add the label `pinnace.ready`, \
+         pinnace checks each member for you.";
         "the Docker Engine does not know the roles of a database's instances";
     MemberOrder = "member-order", "info":
-        "The rule for members of a Patroni cluster, or of one with the labels `pinnace.ready` and `pinnace.step-down`. The members are asked again before each step, so the order may change.";
-        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. Patroni is asked by exec or a helper service";
-        "Nothing. `--stuck` sets how long a member may take.";
+        "Describes how pinnace restarts the members of a Patroni cluster, or of a cluster with the labels \
+         `pinnace.ready` and `pinnace.step-down`. pinnace checks the members again before each step, so the order may \
+         change.";
+        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. \
+         Patroni is asked by exec or a helper service";
+        "No action is needed. Use `--stuck` to set how long each member may take.";
         "CloudNativePG's rolling update";
-    ClusterNotWhole = "cluster-not-whole", "error that can be allowed; info where only the member's own command can decide":
-        "A Patroni cluster has no primary, a replica does not stream, or a member with the label `pinnace.ready` is down. Stopping a member that works would weaken it further.";
+    ClusterNotWhole = "cluster-not-whole", "error, which `--allow` overrides; info if only the member's \
+         `pinnace.ready` command can decide":
+        "The database cluster is already degraded: a Patroni cluster has no primary, a replica is not streaming, or a \
+         member with the label `pinnace.ready` is down. Stopping a healthy member would make this worse.";
         "the cluster is not whole (pg-3: replica, does not stream, lag 6.5 MB)";
-        "Fix it first, or roll back. `--partial` updates only the broken members; `--allow cluster-not-whole` updates them first, and then the others.";
+        "Repair the cluster first, or roll back. To update only the broken members, add `--partial`. To update the \
+         broken members first and then the others, add `--allow cluster-not-whole`.";
         "observed with Patroni 3.0.2: members that were stopped while another one was down lost acknowledged rows";
-    NoReplicaStreams = "no-replica-streams", "error that can be allowed":
-        "A primary that works would stop, and no replica that streams can take over. Patroni may then promote a stale one.";
+    NoReplicaStreams = "no-replica-streams", "error, which `--allow` overrides":
+        "The plan would stop a healthy primary while no streaming replica can take over. Patroni may then promote a \
+         replica with outdated data.";
         "no replica streams: if the primary stops, a stale member may be promoted, and rows are lost";
-        "Fix a replica first. Only `--allow no-replica-streams` stops the primary anyway.";
-        "observed with Patroni 3.0.2 and 4.1.5: a replica that is less than `maximum_lag_on_failover` behind is promoted";
+        "Repair a replica first. To stop the primary anyway, you must add `--allow no-replica-streams`.";
+        "observed with Patroni 3.0.2 and 4.1.5: a replica that is less than `maximum_lag_on_failover` behind is \
+         promoted";
     PatroniPaused = "patroni-paused", "error":
-        "Patroni is in maintenance mode, in which it does not start PostgreSQL after a restart.";
+        "Patroni is in maintenance mode, so it would not start PostgreSQL after a restart.";
         "Patroni is paused, and would leave PostgreSQL stopped after the restart";
-        "Run `patronictl resume` in a member, then plan again.";
+        "Run `patronictl resume` on one of the members, then try again.";
         "Patroni's documentation, Pause/Resume mode for the cluster";
-    WritesStop = "writes-stop", "warning; info for a db node of pgEdge without a replica, and without Patroni in a rollback":
-        "No other member can take writes while this one restarts: it is the only one, the others are `nofailover`, strict synchronous mode needs both, or it is a primary whose role nothing hands over.";
+    WritesStop = "writes-stop", "warning; info for a pgEdge db node that has no replica, and for the rollback of a \
+         database without Patroni":
+        "Writes stop while this member restarts. This happens if it is the only member, if the other members are \
+         tagged `nofailover`, if strict synchronous mode needs both members, or if the primary stops without a \
+         switchover.";
         "it is the only member: writes stop until it is back";
-        "Choose a quiet time.";
+        "Make the change at a quiet time.";
         "Patroni's documentation, Replication modes";
-    PatroniUnreachable = "patroni-unreachable", "warning; error if the swarm does not answer":
-        "Members run, but Patroni's REST API does not answer. Roles come from the logs, replication is not checked, and the change pauses after each member.";
-        "Patroni cannot be reached (connection refused): replication cannot be checked, so the change pauses after each member";
-        "Name port and TLS in the label `pinnace.patroni`, or look at `patronictl list` before you continue.";
+    PatroniUnreachable = "patroni-unreachable", "warning; error if the swarm does not respond":
+        "The members are running, but Patroni's REST API does not respond. pinnace reads the roles from the logs \
+         instead, cannot check replication, and pauses after each member.";
+        "Patroni cannot be reached (connection refused): replication cannot be checked, so the change pauses after \
+         each member";
+        "Set the API's port and TLS in the label `pinnace.patroni`, or check `patronictl list` each time before you \
+         continue.";
         "Patroni's documentation, REST API";
     PatroniLabel = "patroni-label", "warning":
-        "The label `pinnace.patroni` has a mistake, so the defaults are used.";
+        "The label `pinnace.patroni` is invalid, so pinnace uses the defaults.";
         "`pinnace.patroni`: `80080` is not a port";
-        "Write `off`, or any of `port=N,tls,user=NAME,secret=NAME`.";
+        "Set the label to `off`, or to any combination of `port=N,tls,user=NAME,secret=NAME`.";
         "pinnace's databases";
     EtcdMajority = "etcd-majority", "warning":
-        "A plan stops or restarts so many members of an etcd that the rest has no majority. Patroni then demotes its primary, unless it is in failsafe mode.";
-        "1 of 3 members of this etcd would run: no majority, and Patroni demotes a primary without it";
-        "Bring its other members back first, or stop fewer of them.";
+        "The plan stops or restarts so many etcd members that the rest lose their quorum. Patroni then demotes its \
+         primary, unless failsafe mode is on.";
+        "1 of 3 members of this etcd cluster would run: no majority, so Patroni would demote its primary";
+        "Start the other members first, or stop fewer of them.";
         "etcd's documentation, Failure modes";
     MajorityLost = "majority-lost", "warning":
-        "The same as `etcd-majority` for a MongoDB replica set or Redis Sentinel, which pinnace knows by the options in their commands.";
-        "1 of 3 members of this replica set would run: no majority, and it accepts no writes without one";
-        "Bring its other members back first, or stop fewer of them.";
+        "The plan stops or restarts so many members of a MongoDB replica set or of Redis Sentinel that the rest lose \
+         their majority. pinnace recognizes these services by their command-line options.";
+        "1 of 3 members of this replica set would run: no majority, so writes would stop";
+        "Start the other members first, or stop fewer of them.";
         "MongoDB's manual, Replica Set Elections; Redis's documentation, High availability with Redis Sentinel";
-    DcsDown = "dcs-down", "error that can be allowed":
-        "Patroni is in failsafe mode, because it cannot reach its DCS. The primary then takes writes only while every member answers it.";
+    DcsDown = "dcs-down", "error, which `--allow` overrides":
+        "Patroni cannot reach its configuration store (DCS), such as etcd, and is in failsafe mode. In this mode, the \
+         primary accepts writes only while it can reach every member.";
         "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
-        "Fix the DCS first. `--allow dcs-down` stops the member anyway.";
+        "Repair the DCS first. To stop the member anyway, add `--allow dcs-down`.";
         "Patroni's documentation, DCS Failsafe Mode";
     StaleStart = "stale-start", "warning":
-        "A member of a Patroni cluster without a primary starts or restarts, and may not be the one that led last. Patroni promotes the first member that starts, and the rows that it lacks are lost.";
+        "The Patroni cluster has no primary, and the plan starts or restarts a member that may not have been the last \
+         primary. Patroni promotes the first member that starts, so any rows that this member is missing are lost.";
         "pg-2 led last, and does not start: pg-1 may be promoted without the newest rows";
-        "Start the member that led last with it, or before it. If that is not known, `pg_controldata` on each member's data shows the latest checkpoint.";
+        "Start the last primary first, or at the same time. If you do not know which member that was, run \
+         `pg_controldata` on each data directory and compare the latest checkpoints.";
         "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";
-    SpockReplication = "spock-replication", "warning; info in a rollback, in a repair, and if it is only not checked":
-        "Writes of a db node of pgEdge do not reach another one, or that cannot be checked. A change waits only for the subscriptions that worked before it.";
+    SpockReplication = "spock-replication", "warning; info for a rollback or a repair, or if replication could not be \
+         checked":
+        "Spock replication between two pgEdge db nodes is down, or cannot be checked. The change waits only for \
+         subscriptions that were working before it started.";
         "replication from n1 to n2 is down already, and the change does not wait for it";
-        "Repair it first: while a db node restarts, the others lack its writes.";
+        "Repair replication first. Otherwise, while a db node restarts, the other db nodes are missing its writes.";
         "pgEdge's control plane, its API";
-    ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":
-        "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile. A rollback cancels its update.";
+    ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through the control plane":
+        "The pgEdge control plane is running a task on this database. The task replaces the specs of the database's \
+         services, and the control plane accepts no other update until it ends. A rollback cancels the control plane's \
+         update.";
         "the control plane is modifying the database (task: update)";
-        "Wait for its task to finish: `pinnace status` shows it.";
+        "Wait for the task to finish. `pinnace status` shows the task.";
         "pgEdge's control plane, its API";
     PinStays = "pin-stays", "info":
-        "The database spec names the image of the version manifest, because the control plane would otherwise deploy the build that it first chose for that version.";
-        "the spec has to name 17.10-spock5.0.10-standard-1: without a pin, the control plane would deploy 17.10-spock5.0.8-standard-1";
-        "Clear the pin when you move to the next version of PostgreSQL.";
+        "The database spec keeps an explicit image, even though that image is the one in the version manifest. Without \
+         it, the control plane would deploy the build that it originally chose for this version.";
+        "the spec has to name 17.10-spock5.0.10-standard-1: without a pin, the control plane would deploy \
+         17.10-spock5.0.8-standard-1";
+        "Clear the pin when you upgrade to the next PostgreSQL version.";
         "pgEdge's control plane, its source";
     UpdateWay = "update-way", "info":
-        "In the console, a plan for the pins of a pgEdge database says whether the control plane or pinnace updates the services.";
+        "Shows whether the control plane or pinnace will update the services of a pgEdge database. This finding \
+         appears only in the console, when you change pins.";
         "the control plane makes this change, and keeps it in the database spec";
-        "The note names the key for the other way, if that would work too.";
+        "If the other method would also work, the hint shows the key that switches to it.";
         "pgEdge's control plane, its API";
     ControlPlaneRefuses = "control-plane-refuses", "error":
-        "The change cannot go through pgEdge's control plane: it does not answer, cannot reach a host, is too old, lacks the version, or the request would lose a secret or write a failing image into the spec.";
+        "The change cannot be made through the pgEdge control plane. The control plane does not respond, cannot reach \
+         a host, is too old, or does not have the version; or the request would lose a secret, or write a failing \
+         image to the database spec.";
         "an update replaces the whole spec, and the control plane does not return the secrets of service mcp";
-        "Follow the hint, or update the services themselves with `--via direct`.";
+        "Follow the hint, or update the services directly with `--via direct`.";
         "pgEdge's control plane, its API";
     ControlPlaneRestarts = "control-plane-restarts", "warning":
-        "Each update by the control plane brings all services of the database to its spec, also those that the plan is not about. After a failed update, it may first deploy that image once more.";
+        "Every control plane update resets all of the database's services to the database spec, so services outside \
+         the plan may restart too. After a failed update, the control plane may first deploy the failed image once \
+         more.";
         "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
-        "Choose a quiet time, or update directly.";
+        "Make the change at a quiet time, or update the services directly with `--via direct`.";
         "pgEdge's control plane, its API";
     SpecFromFile = "spec-from-file", "info; warning if the file has no secret for a service":
-        "What the control plane drops or rounds on reading is taken from your complete spec. Nothing else of that file is sent.";
+        "The control plane omits or rounds some values, such as secrets, when it returns a database spec. pinnace \
+         takes those values from your spec file, and sends nothing else from the file.";
         "takes from the file: `jwt_secret` of service api";
-        "Make sure that the file has every secret: one that it lacks is lost.";
+        "Make sure that the file contains every secret. Any secret that is missing from the file is lost.";
         "pgEdge's control plane, its API";
-    NoCanary = "no-canary", "error; warning if another service of the plan has one":
-        "A canary needs a service with more tasks than go first. Jobs, databases and rollbacks have none.";
+    NoCanary = "no-canary", "error; warning if another service in the plan has a canary":
+        "This service cannot have a canary. A canary needs a service with more tasks than the canary replaces, and is \
+         not available for jobs, databases or rollbacks.";
         "it replaces 1 task, so none would wait";
-        "Plan without a canary. The probe still runs, after the update.";
+        "Make the change without a canary. The probe still runs after the update.";
         "Docker Engine 28.5, measured";
-    LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain, and in a deploy if only a refresh is affected":
-        "A label is meant for pinnace, but is unknown, contradicts another, or has a value that cannot be used. A refresh holds a service with an unknown label. The commands of a member also need a service with one task.";
+    LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain, and in a deploy if the label \
+         only affects refreshes":
+        "A pinnace label is unknown, conflicts with another label, or has an invalid value. A refresh skips any \
+         service that has an unknown label. Labels with commands for a cluster member, such as `pinnace.ready`, also \
+         require a service with a single task.";
         "the label `pinnace.prob` is not understood, so a refresh holds the service";
-        "Correct the label. In a stack file, it belongs under `deploy.labels`.";
+        "Correct the label. In a stack file, put it under `deploy.labels`.";
         "pinnace's rollouts";
-    NoProbe = "no-probe", "error; warning for a label":
-        "The probe cannot be read, or no way leads to the tasks: that needs a network, or a port in host mode.";
+    NoProbe = "no-probe", "error; warning if the probe comes from a label":
+        "The probe is invalid, or cannot reach the tasks. To be probed, a service needs a network, or a port published \
+         in host mode.";
         "`pinnace.probe`: `80a` is not a port";
-        "Fix the label, or plan with another `--probe`, or `--probe off`.";
+        "Fix the label, specify another probe with `--probe`, or turn the probe off with `--probe off`.";
         "Docker Engine 28.5, measured";
-    NotVerified = "not-verified", "warning with a separate acknowledgement; info if the only node that can run the image has built it":
-        "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is treated as an image that was built on the nodes, because it ran in the service, the engine has it, or the service's current image is in no registry either.";
+    NotVerified = "not-verified", "warning, which needs `--unverified`; info if the image was built on the only node \
+         that can run it":
+        "The image could not be verified in a registry, but the nodes may have it. If the image is from the previous \
+         spec, or is a digest that ran in the service, nodes may still have it cached. Otherwise, pinnace treats the \
+         image as built on the nodes, because it ran in the service, the Docker daemon has it, or the service's \
+         current image is not in a registry either.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, which had the image: likely still cached";
-        "Add `--unverified` to continue without the registry; `--ack` does not accept it.";
+        "Add `--unverified` to continue without the registry. `--ack` does not cover this warning.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
     NotSigned = "not-signed", "error":
-        "A rule of `[[trust]]` covers the repository, and the digest has no signature that the rule accepts, or none could be read. An attestation is not a signature. A rollback to what the service had needs none.";
+        "A `[[trust]]` rule covers the repository, but the digest has no signature that the rule accepts, or the \
+         signatures could not be read. Attestations do not count as signatures. A rollback to an image that the \
+         service already had needs no signature.";
         "image \"ghcr.io/acme/api:2.9\" has no trusted signature: it has none";
         "Sign the digest with `cosign sign`, or correct the rule.";
         "Sigstore, cosign's signature and bundle specifications";
     NotUpdated = "not-updated", "info; error if the registry fails":
-        "`--update` left something out, or could not tell what is newer.";
+        "`--update` skipped a newer version, or could not determine whether there is one.";
         "8.4.6 is left out: it changes the data";
-        "Pin it yourself if you want it; `pinnace outdated` shows all levels.";
+        "If you want the skipped version, pin it explicitly. `pinnace outdated` lists the updates at every level.";
         "the form of the tags, their build times, and the journal";
     SimilarStack = "similar-stack", "error":
-        "A stack file is checked for a stack that does not exist, and a stack of nearly that name has its services.";
-        "there is no such stack, and `shop` has services of this file";
-        "Correct the name. For the first deploy of a second stack, add `--allow similar-stack`.";
+        "The stack does not exist, but a stack with a very similar name has the services in this file. The name is \
+         probably misspelled.";
+        "there is no such stack, but `shop` has services from this file";
+        "Correct the stack name. If you are deploying a second stack for the first time, add `--allow similar-stack`.";
         "the names of stacks and services";
     UndoesPin = "undoes-pin", "error; warning in a deploy":
-        "The stack file names a different image than the pin that a service runs, so a deploy would replace it. A version that is newer than both the pin and the last deploy passes.";
-        "line 4 has app:1.0, and the pin is app:1.1";
-        "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
+        "The service runs a pinned image, and deploying the stack file would replace it with a different one. This is \
+         not reported if the file's version is newer than both the pin and the last deploy.";
+        "line 4 has app:1.0, but the service is pinned to app:1.1";
+        "Write the pin to the file with `pinnace pins STACK --write FILE`, or clear the pin with `--unpin`.";
         "observed with `docker stack deploy` 28";
     BringsBack = "brings-back", "error; warning in a deploy, or if Docker rolled back more than the image":
-        "The stack file names an image or another part that was rolled back in this service.";
+        "The stack file contains an image or a setting that was rolled back in this service.";
         "line 4 has app:1.2, which was rolled back";
-        "Name a build that works; `pinnace pins STACK --write FILE` writes what was restored.";
-        "the journal, and the engine's previous spec";
+        "Use a working build. `pinnace pins STACK --write FILE` writes the restored image to the file.";
+        "the journal, and Docker's previous spec";
     UndoesHotfix = "undoes-hotfix", "warning":
-        "The stack file changes a variable or a limit that `pinnace set` gave the service.";
-        "the file replaces the hotfix of memory";
-        "Copy the lines of `pinnace pins SERVICE --permanent` into the file.";
+        "Deploying the stack file would overwrite an environment variable or a limit that was changed with \
+         `pinnace set`.";
+        "the file overwrites the hotfix for memory";
+        "To keep the hotfix, copy the output of `pinnace pins SERVICE --permanent` into the file.";
         "the journal";
     ReplicasReset = "replicas-reset", "warning":
-        "The stack file sets no replica count, so a deploy sets it to 1.";
-        "it goes from 4 replicas to 1, because the file sets no replica count";
-        "Write the number under `deploy.replicas`.";
+        "The stack file sets no replica count, so the deploy scales the service to 1.";
+        "the service is scaled from 4 replicas to 1, because the file sets no replica count";
+        "Set `deploy.replicas` in the stack file.";
         "observed with `docker stack deploy` 28";
     ServiceRemoval = "service-removal", "warning":
-        "`--prune` removes a service that the stack file does not have. Its volumes stay.";
+        "The service is not in the stack file, so `--prune` removes it. The service's volumes are kept.";
         "the file does not have it, so it is removed with its logs";
-        "Deploy without `--prune` to keep it.";
+        "To keep the service, deploy without `--prune`.";
         "observed with `docker stack deploy` 28";
     EngineRefuses = "engine-refuses", "error":
-        "The swarm cannot take what a stack file or a hotfix asks for, such as the restart condition `always`, another mode, or new content under a config's old name.";
+        "Docker Swarm does not support something in the stack file or hotfix. Examples are the restart condition \
+         `always`, changing a service's mode, and changing a config's content without renaming it.";
         "the engine does not change the mode of a service";
-        "Follow the hint, which says what to write instead.";
+        "Follow the hint, which shows what to write instead.";
         "observed on Docker Engine 28.5";
     PortUnprobed = "port-unprobed", "warning":
-        "A published port led to the port that the probe asks, and gets another target. The probe would pass although clients reach nothing.";
-        "its published port 8080:8000 no longer leads to port 80, which its probe asks";
-        "Correct the port, or let the probe ask the new target.";
+        "A published port used to target the port that the probe checks, and now targets a different one. The probe \
+         could pass even though clients cannot connect.";
+        "published port 8080:8000 no longer targets port 80, which the probe checks";
+        "Correct the port mapping, or point the probe to the new target port.";
         "Docker Engine 28.5, measured through the routing mesh";
     NameShared = "name-shared", "info":
-        "A service joins a network in which one of another stack answers to the same name, and a client uses that name. Docker then resolves it to either.";
-        "shop_db answers to the same name in a shared network, so shop_api may reach either";
-        "Let the clients use whole names, such as `shop_db`, or keep the services out of the shared network.";
+        "The service joins a network where a service from another stack has the same DNS name, and a client uses that \
+         name. Docker may resolve the name to either service.";
+        "shop_db has the same DNS name on a shared network, so shop_api may reach either service";
+        "Use full service names in the clients, such as `shop_db`, or keep the services off the shared network.";
         "moby issues 40129 and 41532";
-    UnsetVariable = "unset-variable", "warning if it empties a value of the running service, or if a `$` cuts a value short; else info":
-        "The stack file uses a variable that is not set, or is empty, so that a value or a part of it is missing.";
-        "DB_PASSWORD is not set, and would be missing from its environment DB_URL";
-        "Set it, or name its file with `--env-file`. Write `${NAME:-}` if it may be empty.";
+    UnsetVariable = "unset-variable", "warning if a value in the running service would be emptied, or if a `$` cuts a \
+         value short; otherwise info":
+        "The stack file uses a variable that is unset or empty, so all or part of a value would be missing.";
+        "DB_PASSWORD is not set, and would be missing from the service's environment DB_URL";
+        "Set the variable, or load it from a file with `--env-file`. If an empty value is fine, write `${NAME:-}`.";
         "observed with `docker stack deploy` 28";
     NotResolved = "not-resolved", "info":
-        "Docker got no digest for an image of the stack file. If its line is unchanged, the service keeps the digest that it has.";
+        "Docker could not resolve an image in the stack file to a digest. If the service's `image` line is unchanged, \
+         the service keeps its current digest.";
         "ghcr.io did not let Docker look up api:2.8, so a new build under that tag is not noticed";
         "For a private image, add `--with-registry-auth`.";
-        "the engine's answer";
+        "Docker's answer";
     LeftOut = "left-out", "info":
-        "A deploy leaves a service as it is: `--skip` names it, or it is a job whose proposed spec completed before a newer one ran. The rollback of a stack leaves all jobs.";
+        "The plan does not change this service. In a deploy, either you passed `--skip`, or the service is a job that \
+         has already completed with this spec and has run with a newer one since. Rolling back a stack leaves out all \
+         jobs.";
         "left out: this job has completed before, and a newer one has run since";
-        "To run such a job again, change anything in its task, such as a variable.";
-        "the engine's tasks and the journal";
+        "To run such a job again, change anything in its task template, such as an environment variable.";
+        "Docker's tasks and the journal";
     WorkloadUnknown = "workload-unknown", "warning":
-        "A new service is never restarted, and has no port and no health check. It is treated as a server, so nothing waits for it to finish.";
+        "A new service looks like a job, because it is never restarted and has no port or health check. pinnace treats \
+         it as a long-running service, so the deploy does not wait for it to finish.";
         "it may be a job, but is treated as a server: nothing waits for it to finish";
-        "Add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`.";
+        "Add `pinnace.workload: job` or `pinnace.workload: server` to the service's `deploy.labels`.";
         "its spec";
     SecretUnread = "secret-unread", "info":
-        "A secret of the stack file exists, and only the engine can tell whether its content is the same.";
+        "A secret in the stack file already exists. Secrets cannot be read back, so only Docker can tell whether the \
+         content has changed.";
         "a secret cannot be read, so the engine compares shop_db_pw first";
-        "If the content is new, deploy with `--rotate`.";
+        "If the content has changed, deploy with `--rotate`.";
         "observed with `docker stack deploy` 28";
     Rotation = "rotation", "info":
-        "How a deploy tells whether a secret needs a new version, which old configs it may remove, and which other services keep an old version.";
-        "a secret cannot be read, so its content is sent to shop_db_pw, and gets a new version if the engine refuses it";
-        "Nothing to do.";
-        "the engine never changes the content of a secret or a config";
+        "Describes how the deploy rotates secrets and configs: how it detects that a secret needs a new version, which \
+         old configs it may remove, and which other services keep an old version.";
+        "a secret cannot be read, so its content is sent to shop_db_pw, and gets a new version if the engine refuses \
+         it";
+        "No action is needed.";
+        "Docker never changes the content of a secret or a config";
     MigratedSince = "migrated-since", "info":
-        "Jobs have run since the release that is restored. A rollback does not undo them.";
+        "Jobs, such as database migrations, have run since the release that you are restoring. A rollback does not \
+         undo their effects.";
         "jobs have run since this release, and are not undone: shop_migrate 2.9.0";
-        "Make sure that the release works with the current schema.";
+        "Make sure that the release works with the current database schema.";
         "an old migration fails on a newer schema";
     ReleaseSkipped = "release-skipped", "info":
-        "A release is damaged, forged, too large or without its key. The plan does without it.";
+        "The plan ignores a release that is damaged, forged or too large, or whose key is missing.";
         "release 4 is skipped: it is damaged or forged";
-        "Remove it with `pinnace releases drop`.";
+        "Remove the release with `pinnace releases drop`.";
         "whoever may write configs can replace a release";
-    LoginSent = "login-sent", "warning if the service is in trouble or a database may restart, else info":
-        "`--with-registry-auth` also writes unchanged services, if you have a login for their registry. That overwrites their previous spec, and continues a paused rollout. A job gets it only when it runs anyway.";
+    LoginSent = "login-sent", "warning if the service is failing or a database may restart; otherwise info":
+        "`--with-registry-auth` also updates unchanged services if you have credentials for their registry. That \
+         update overwrites the service's previous spec, and resumes a paused rollout. A job gets the credentials only \
+         if it would run anyway.";
         "its rollout is paused, and the login would continue it";
-        "Roll the service back first, unless it fails for lack of a login.";
+        "Roll the service back first, unless it is failing because it has no valid registry credentials.";
         "observed with `docker stack deploy` 28";
-    NotChecked = "not-checked", "warning about what runs, else info":
-        "A check could not be made, because the registry did not answer pinnace or did not describe the image, or because a trust rule narrowly misses it.";
+    NotChecked = "not-checked", "warning for a running image; otherwise info":
+        "A check was skipped. The registry did not respond to pinnace or did not return the image's metadata, or a \
+         trust rule covers the parent path but not this repository.";
         "ghcr.io/acme/api:2.8 was not checked: ghcr.io is rate-limiting requests";
-        "Follow the hint about the registry, and check again.";
-        "the engine's `/distribution` gives only digest and platforms";
+        "Follow the hint, then run the check again.";
+        "Docker's `/distribution` gives only digest and platforms";
     StoredLogin = "stored-login", "warning; info in a rollback":
-        "A service keeps the credentials that it was given, also after they expire. Its newest pull failed for an image that needs a login and that your login can pull.";
-        "its stored credentials for ghcr.io seem to be refused: a node could not pull api:2.9, which your login can pull";
-        "Choose `use my login` in the plan, or use `--send-credentials`; `--keep-credentials` leaves them without this warning.";
+        "The registry seems to refuse the service's stored credentials. The latest pull of a private image \
+         failed, although your own credentials can pull that image. Stored credentials are not renewed when they expire.";
+        "ghcr.io seems to refuse the service's stored credentials: a node could not pull api:2.9, but you can";
+        "Add `--send-credentials`, or choose `use my login` in the console's plan. To keep the stored credentials \
+         without this warning, add `--keep-credentials`.";
         "Amazon ECR, private registry authentication: a token is valid for 12 hours";
     TaskLost = "task-lost", "warning":
-        "A drain stops a task that the engine does not replace, also not when the node is active again: its restart condition is `none`, or its restarts are used up. The engine reports no error.";
+        "The drain stops a task that Docker will not replace, even after the node is active again. The service's \
+         restart condition is `none`, or it has used up its restart attempts. Docker reports no error for this.";
         "restart condition `none`: the engine does not replace it";
-        "Start it again afterwards: `pinnace redeploy SERVICE`.";
-        "observed on Docker Engine 28.5.2; swarmkit's restart supervisor, which starts to count again when another leader is elected";
+        "Start the service again afterwards, with `pinnace restart SERVICE`.";
+        "observed on Docker Engine 28.5.2; swarmkit's restart supervisor, which starts to count again when another \
+         leader is elected";
     TaskStranded = "task-stranded", "warning":
-        "A drain stops a task, and no other node accepts its replacement, or not together with those of the other tasks. It stays pending until a node accepts it. A node that has rejected the service's tasks before does not count as a place for them.";
+        "The drain stops a task whose replacement cannot run on any other node, or does not fit beside the other tasks \
+         that move. The replacement stays pending until a node can run it. Nodes that have rejected the service's \
+         tasks before are not counted.";
         "no other node accepts it: mgr-1, mgr-2 (does not satisfy node.hostname==mgr-3)";
-        "Make room on another node first, or accept that it is down until the node is active again. Of a database, fail over first if the task is the primary.";
+        "Make room on another node first, or accept that the task is down until the node is active again. If the task \
+         is a database primary, fail over first.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2";
     ReturnsChanged = "returns-changed", "warning":
-        "The replacement for a stopped task runs the service's current spec, not that of the task: during a paused or failed rollout this is the image that failed.";
-        "its replacement runs 2.9 instead of 2.8: its rollout is paused";
-        "Roll the service back first, or wait for its rollout to finish.";
+        "A replacement task always uses the service's current spec, not the spec of the task that it replaces. During \
+         a paused or failed rollout, the replacement therefore runs the image that failed.";
+        "the replacement task runs the service's current spec, with 2.9";
+        "Roll the service back first, or wait for the rollout to finish.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
     DataEnds = "data-ends", "warning; info for a new service":
-        "No bind mount or named volume covers the directory where a program keeps its data, so the data ends with its task. For example, the mount has a mistyped path, or is a parent of a volume that the image declares. The other members of a cluster may copy the empty one. A lone Redis, Valkey or KeyDB without a mount counts as a cache, and is spared.";
-        "no persistent mount covers its data directory /var/lib/mysql: the data ends with its task";
-        "Save the data, and mount a volume at that directory. If a configuration file moves the data to a mount, set the same directory with the server's option or variable too, such as `--datadir`. If the data is disposable, set the service label `pinnace.data=disposable`.";
+        "The service's data directory is not on a bind mount or named volume, so the data is lost when the task is \
+         replaced. For example, the mount path has a typo, or the mount is a parent of a volume that the image \
+         declares. In a cluster, the other members may then replicate the empty data. A standalone Redis, Valkey or \
+         KeyDB with no mount is treated as a cache, and is not reported.";
+        "no persistent mount covers the data directory /var/lib/mysql: the data is lost when the task is replaced";
+        "Save the data, then mount a volume at the data directory. If a configuration file already moves the data to a \
+         mount, also set that directory with a server option or environment variable, such as `--datadir`. If the data \
+         is disposable, add the service label `pinnace.data=disposable`.";
         "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
-    DataStays = "data-stays", "warning; info for a new service, a stop, and a rollback that risks no running database":
-        "A task that may restart or start on another node writes to binds or local volumes. They stay on the node, and its replacement starts with what the other node has, such as an empty volume.";
-        "writes to pgdata, which stays on mgr-3";
-        "Make sure that the data is shared storage or replicated, or keep the service on its node with a constraint. If the data is disposable, set the service label `pinnace.data=disposable`.";
+    DataStays = "data-stays", "warning; info for a new service, a stop, or a rollback that puts no running database at \
+         risk":
+        "The service writes to bind mounts or local volumes, and a task may start on a different node. The data stays \
+         on the old node, so the new task starts with whatever its own node has, such as an empty volume.";
+        "the task moves, but the data in pgdata stays on mgr-3";
+        "Make sure that the data is on shared storage or is replicated, or keep the service on its node with a \
+         placement constraint. If the data is disposable, add the service label `pinnace.data=disposable`.";
         "observed on Docker Engine 28.5.2: a local volume is created empty on the other node, without a warning";
-    ManagerMajority = "manager-majority", "error if the majority would be lost, otherwise warning or info":
-        "A majority of the managers has to be reachable, or the swarm accepts no changes.";
-        "2 managers remain, and neither may be lost";
-        "Promote another node first; three or five managers tolerate the loss of one or two.";
+    ManagerMajority = "manager-majority", "error if the quorum would be lost; otherwise warning or info":
+        "The change affects the managers' quorum. The swarm accepts changes only while a majority of its managers is \
+         reachable.";
+        "2 managers remain: the swarm loses its quorum if either one fails";
+        "Promote another node first. Three managers tolerate one failure, and five tolerate two.";
         "Docker's documentation, \"Administer and maintain a swarm of Docker Engines\"";
     NodeRemoval = "node-removal", "warning":
-        "The swarm forgets a removed node: its labels, and the tasks that it counts there. This cannot be undone.";
+        "Removing a node cannot be undone. The swarm forgets the node's labels, and the tasks that were assigned to \
+         it.";
         "the removal cannot be undone";
-        "Acknowledge it if the machine never comes back. To use the machine again, let it leave the swarm and join: it becomes a new node.";
+        "Acknowledge the warning if the machine is gone for good. To use the machine again, make it leave the swarm \
+         and join as a new node.";
         "observed on Docker Engine 28.5.2: a removed node that starts again is not listed any more";
     NodeUnusable = "node-unusable", "error":
-        "The action on the node is not possible, or not from here.";
-        "this console is connected through mgr-2, which would no longer answer for the swarm";
-        "Follow the hint of the finding.";
+        "The action is not possible on this node, or not through the manager that pinnace is connected to.";
+        "pinnace is connected through this node, and would lose access to the swarm";
+        "Follow the hint.";
         "observed on Docker Engine 28.5.2";
     PlanTooLarge = "plan-too-large", "error":
-        "The record of the change would exceed what the swarm stores.";
+        "The change's journal record would exceed Docker's size limit for a config.";
         "its record would exceed the swarm's limit of 1,023,999 bytes";
         "Change fewer services at once.";
         "Docker Engine API: the data of a config is less than 1,024,000 bytes";
-    RecordUnreadable = "record-unreadable", "error for edited pins, otherwise warning":
-        "The record with the pins in force exists and cannot be read: another program wrote or damaged it.";
-        "the pins in force are not known: the record of change 0199aa02 cannot be read (config pinnace.r.0199aa02: expected value at line 1)";
-        "Look at the config, and remove it with `docker config rm`: the group then starts without pins. Rollbacks need only an acknowledgement.";
+    RecordUnreadable = "record-unreadable", "error when changing pins; otherwise warning":
+        "The journal record that contains the current pins exists, but cannot be read. Another program wrote or \
+         damaged the record.";
+        "the pins in force are not known: the record of change 0199aa02 cannot be read (config pinnace.r.0199aa02: \
+         expected value at line 1)";
+        "Inspect the config, then remove it with `docker config rm`. The stack, database or service then has no pins. \
+         To roll back, you only need to acknowledge the warning.";
         "pinnace's journal";
     JournalUnreadable = "journal-unreadable", "error":
-        "The journal cannot be read, so that earlier changes and the pins in force are not known.";
+        "The journal cannot be read, so pinnace does not know the earlier changes or the current pins.";
         "changes and pins are not known: reading the journal's configs: GET /configs is refused (status 403)";
-        "Allow the call in the proxy or authorization plugin in front of the engine, or use `--journal disk`.";
+        "Allow the request in the proxy or authorization plugin in front of the Docker daemon, or use \
+         `--journal disk`.";
         "pinnace's journal";
     ChangeUnfinished = "change-unfinished", "error; info if the plan ends that change":
-        "An earlier change of this group is unfinished. The dry run of a deploy that would wait for it, or take it over, only names it.";
+        "An earlier change to this stack, database or service has not finished. A deploy would wait for that change or \
+         take it over, so the dry run of a deploy only mentions it.";
         "change shop#3 by root is not finished (running)";
-        "Watch it, or finish it first: `pinnace resume CHANGE`.";
+        "Watch the earlier change, or finish it first, with `pinnace resume CHANGE`.";
         "pinnace's journal";
     ConcurrentChange = "concurrent-change", "warning":
-        "An unfinished change of another group touches the same tasks: one of the two drains their node, the other updates or scales their service.";
+        "Another unfinished change affects the same tasks. One change drains their node, while the other updates or \
+         scales their service.";
         "change shop#3 by root is not finished (running), and touches the same tasks";
-        "Wait for it to finish, or end it first: `pinnace resume CHANGE`. A change that begins after the plan was made stops yours, which then asks.";
+        "Wait for the other change to finish, or end it first with `pinnace resume CHANGE`. If such a change starts \
+         after your plan was made, your change stops and asks what to do.";
         "observed on Docker Engine 28.5.2: whatever replaces a task uses the service's current spec";
 }
 
