@@ -213,8 +213,8 @@ fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     let product = comparison.common_product()?;
     let (newer, older) = comparison.versions(product);
     let OneWay { product, older, newer } = OneWay::between(product, comparison.service, older?, newer?)?;
-    let message = format!("{product} {newer} has started here; {older} will likely refuse its data");
-    let hint = format!("restore a backup that {older} made, or stay on {newer} or later");
+    let message = format!("{product} {newer} has started on this data, so {older} will likely refuse it");
+    let hint = format!("restore a backup made with {older}, or stay on {newer} or later");
     comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
@@ -222,7 +222,7 @@ fn other_spock(Comparison { case, service, before }: &Comparison<'_>) -> Option<
     let major = |image: &ImageRef| Some(Version::at_start(image.tag.as_deref()?.split_once("-spock")?.1)?.0.major());
     let (old, new) = major(before).zip(major(case.image)).filter(|(old, new)| old != new)?;
     let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
-    let message = format!("it has Spock {old}; a new image alone does not take a database to Spock {new}");
+    let message = format!("the database has Spock {old}; a new image alone does not upgrade it to Spock {new}");
     Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("pin an image with Spock {old}")))
 }
 
@@ -253,7 +253,7 @@ fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'
 
 fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     if let Some((old, new)) = comparison.products_that_differ() {
-        let message = format!("its data was written by {}; {} may not read it", old.name, new.name);
+        let message = format!("the service's data was written by {}; {} may not read it", old.name, new.name);
         let hint = format!("move the data by dump and restore, or stay on {}", old.name);
         return Some(FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint));
     }
@@ -278,8 +278,11 @@ fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
     if reported.is_some_and(|instance| instance.version.starts_with(&format!("{new}."))) {
         return None;
     }
-    let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
-    let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
+    let message = format!(
+        "the new image has {name} {new}, and the version in the earlier image {} is unknown",
+        before.short(false)
+    );
+    let hint = format!("check the server's version: if it is not {new}, {}", step.advice);
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 
@@ -295,8 +298,8 @@ fn unknown_target(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
         return None;
     }
     let message =
-        format!("pinnace cannot tell which version of {} this is, and a newer one may convert the data", product.name);
-    let hint = "use a tag that names the version";
+        format!("the {} version in this image is unknown, and a newer version may convert the data", product.name);
+    let hint = "use a tag that includes the version";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 
@@ -309,23 +312,24 @@ impl Crossing {
         let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
         let Comparison { case, service, before } = comparison;
         let known = if evidence(case.world, service, &before.text).ran_healthy() {
-            "it last ran healthy on"
+            "the service last ran healthy on"
         } else if comparison.has_run() {
-            "it last ran on"
+            "the service last ran on"
         } else {
-            "its newest known version is"
+            "the service's newest known version is"
         };
         let (severity, message, hint) = if step.upgrade == Upgrade::Migration {
             let hint = format!("{}, or stay on {old}", step.advice);
             let moves = old.major() < 18 && new.major() >= 18 && comparison.has_old_postgres_mount();
-            let mount = if moves { ", and its volume at /var/lib/postgresql unless `PGDATA` is set" } else { "" };
+            let mount =
+                if moves { ", and the volume mounted at /var/lib/postgresql unless `PGDATA` is set" } else { "" };
             (Severity::Error, format!("{known} {old}; {new} requires a data migration{mount}"), hint)
         } else if let Some(stop) = skipped {
             let message = format!("{known} {old}; {name} cannot skip {stop} on the way to {new}");
             (Severity::Error, message, format!("update to {stop} first"))
         } else {
             let message =
-                format!("{known} {old}; {name} {new} upgrades the data in place, and {old} may not read it again");
+                format!("{known} {old}; {name} {new} upgrades the data in place, after which {old} may not read it");
             (Severity::Warning, message, step.advice.to_owned())
         };
         FindingWithoutSubject::new(severity, Code::MajorJump, message, hint)
@@ -333,12 +337,12 @@ impl Crossing {
 
     fn downgrade(&self, has_run: bool) -> FindingWithoutSubject {
         let Self { product: Product { name, .. }, old, new, .. } = self;
-        let known = if has_run { "ran here" } else { "is its newest known version" };
+        let known = if has_run { "ran here" } else { "is the service's newest known version" };
         let message = format!("{name} {old} {known}; {new} may not read the data that {old} wrote");
-        let hint = format!("restore a backup that {new} made, or stay on {old}");
+        let hint = format!("restore a backup made with {new}, or stay on {old}");
         if self.is_bundled {
-            let message = format!("this image cannot run the data if that was upgraded to {name} {old}");
-            let hint = format!("ask the server for its version: continue if it is {new} or older");
+            let message = format!("this image cannot read the data if the data was upgraded to {name} {old}");
+            let hint = format!("check the server's version: continue if it is {new} or older");
             FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
         } else if old.major() == new.major() {
             FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint)
@@ -353,8 +357,8 @@ pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) ->
     let Crossing { product, old, new, .. } = Comparison::with(case, service, service.image())?.crossing()?;
     let (tag, name) = (case.image.tag_or_latest(), product.name);
     let message =
-        format!("`{tag}` names {name} {new} now, and this service has {old}: the next deploy of the tag brings {new}");
-    let hint = format!("use a tag of {old} until the data is ready for {new}");
+        format!("`{tag}` now points to {name} {new}, but the service has {old}: the next deploy installs {new}");
+    let hint = format!("use a tag for version {old} until the data is ready for {new}");
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 

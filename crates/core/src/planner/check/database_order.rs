@@ -26,15 +26,15 @@ fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWith
     }
     let (grace, awaited) = (service.stop_grace.as_secs(), Task::AWAITED_STOP.as_secs());
     let message =
-        format!("{data}, and may take {grace} s to stop: after {awaited} s Docker starts the new server beside it");
+        format!("{data}, and may take {grace} s to stop: Docker starts the new server after {awaited} s anyway");
     let hint = match service.mode {
         ServiceMode::Replicated(_) => {
             format!(
-                "if it can take that long: {}, update this service alone, and scale it back",
+                "if stopping can take that long: run {}, update this service alone, then scale it up",
                 Command::Scale(service.name.clone(), 0)
             )
         }
-        _ => "if it can take that long, shorten its shutdown first, for example with a checkpoint".to_owned(),
+        _ => "if stopping can take that long, shorten the shutdown first, for example with a checkpoint".to_owned(),
     };
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseSlowStop, message, hint))
 }
@@ -49,7 +49,8 @@ fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWit
     if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {
         return None;
     }
-    let message = format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it");
+    let message =
+        format!("{data}, and if the update fails, Docker rolls back start-first: two servers may share the data");
     let hint = format!("first run `docker service update --rollback-order stop-first {}`", quoted(&service.name));
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseStartFirst, message, hint))
 }

@@ -26,11 +26,11 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
     let lines = Command::PermanentFix(service.name.clone());
     if !input.deploys_file() {
         let info = |message| input.finding(Severity::Info, Code::WillBeOverwritten, message);
-        let hint = lines + " gives the lines to put into that file";
+        let hint = lines + " prints the lines to add to the stack file";
         return match group.kind {
-            GroupKind::Stack => vec![info("the next deploy of the stack file undoes this").hint(hint)],
+            GroupKind::Stack => vec![info("the next deploy of the stack file undoes this change").hint(hint)],
             GroupKind::Database => {
-                vec![info("the pgEdge control plane undoes this at its next update of the database")]
+                vec![info("the pgEdge control plane undoes this change when it next updates the database")]
             }
             GroupKind::Service | GroupKind::Nodes => Vec::new(),
         };
@@ -38,30 +38,29 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
     if input.restores_release() {
         // To undo hotfixes is what it is for.
         let parts = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content);
-        let message =
-            parts.map(|parts| format!("the release brings back the change of {parts}, which was rolled back"));
+        let message = parts.map(|parts| format!("the release repeats the change to {parts}, which was rolled back"));
         return Vec::from_iter(message.map(|message| about(service, Severity::Warning, Code::BringsBack, message)));
     }
     let mut found = Vec::new();
     let mut warn = |code, message, hint| found.push(about(service, Severity::Warning, code, message).hint(hint));
     if let Some(Replicas { from, .. }) = rewrite.replicas().filter(|_| !proposed.names_replicas) {
         let what = if from == 0 {
-            "it was stopped, and starts again".to_owned()
+            "the stopped service starts again".to_owned()
         } else {
-            format!("it goes from {from} replicas to 1")
+            format!("the service is scaled from {from} replicas to 1")
         };
         let message = format!("{what}, because the file sets no replica count");
-        warn(Code::ReplicasReset, message, format!("write `replicas: {from}` under its `deploy`"));
+        warn(Code::ReplicasReset, message, format!("add `replicas: {from}` to the service's `deploy` section"));
     }
     if let Some(parts) = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content) {
-        let message = format!("the file brings back the change of {parts}, which was rolled back");
-        warn(Code::BringsBack, message, "undo it in the file too".to_owned());
+        let message = format!("the file repeats the change to {parts}, which was rolled back");
+        warn(Code::BringsBack, message, "undo that change in the file too".to_owned());
     }
     let mut undone = standing_hotfixes(world, group, service);
     undone.retain(|fix| rewrite.changes.iter().any(|change| change.key == fix.key));
     if !undone.is_empty() {
-        let message = format!("the file replaces the hotfix of {}", PartChange::join(undone));
-        warn(Code::UndoesHotfix, message, format!("{lines} gives the lines that keep it"));
+        let message = format!("the file overwrites the hotfix for {}", PartChange::join(undone));
+        warn(Code::UndoesHotfix, message, format!("to keep the hotfix, copy the output of {lines} into the file"));
     }
     found
 }

@@ -13,40 +13,70 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         checked.findings.extend(unresolved(input, proposed));
         let is_told = |value: &&EmptiedValue| value.is_live || proposed.fate != ServiceFate::Unchanged;
         let values = proposed.emptied.iter().filter(is_told);
+        let mut report = |is_warning: bool, message: String, hint: String| {
+            let severity = if is_warning { Severity::Warning } else { Severity::Info };
+            let finding = about(&proposed.after, severity, Code::UnsetVariable, clean(&message));
+            checked.findings.push(finding.hint(clean(&hint)));
+        };
+        let mut passed_through = Vec::new();
         for ((variable, gap, is_live), parts) in
             grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), &value.part)))
         {
             let (what, hint) = describe(variable, gap);
-            let message = clean(&match &parts[..] {
+            let message = match &parts[..] {
                 _ if matches!(gap, VariableGap::Cut(_) | VariableGap::Incomplete(_)) => format!("{variable} {what}"),
                 [part] if **part == format!("environment {variable}") => {
-                    format!("{variable} {what}, so its tasks get no value for it")
+                    passed_through.push(((gap, is_live), variable.as_str()));
+                    continue;
                 }
-                _ => format!("{variable} {what}, and would be missing from its {}", join_names(&parts, NAMED)),
-            });
-            let severity =
-                if is_live || matches!(gap, VariableGap::Cut(_)) { Severity::Warning } else { Severity::Info };
-            checked.findings.push(about(&proposed.after, severity, Code::UnsetVariable, message).hint(clean(&hint)));
+                _ => {
+                    format!("{variable} {what}, and would be missing from the service's {}", join_names(&parts, NAMED))
+                }
+            };
+            report(is_live || matches!(gap, VariableGap::Cut(_)), message, hint);
+        }
+        for ((gap, is_live), variables) in grouped_as_met(passed_through) {
+            let (message, hint) = without_values(&variables, gap);
+            report(is_live, message, hint);
         }
     }
     checked
 }
 
+/// Returns one message and one hint for all the unset or empty variables that a service passes on to its tasks.
+fn without_values(variables: &[&str], gap: &VariableGap) -> (String, String) {
+    if let [variable] = variables {
+        let (what, hint) = describe(variable, gap);
+        return (format!("{variable} {what}, so the tasks get no value for it"), hint);
+    }
+    let allow = "write `${NAME:-}` for any that may be empty";
+    let (what, hint) = match gap {
+        VariableGap::Empty => ("are empty", format!("check the names of the CI secrets that set them; {allow}")),
+        VariableGap::Unread(file) => (
+            "are not set",
+            format!("{file} sets them, but Docker does not read that file: add `--env-file {}`", quoted(file)),
+        ),
+        _ => ("are not set", format!("set the variables, or load them with `--env-file`; {allow}")),
+    };
+    (format!("{} {what}, so the tasks get no values for them", variables.join(", ")), hint)
+}
+
 fn describe(variable: &str, gap: &VariableGap) -> (&'static str, String) {
     let allow = format!("write `${{{variable}:-}}` if it may be empty");
     match gap {
-        VariableGap::Unset => ("is not set", format!("set it, or name its file with `--env-file`; {allow}")),
-        VariableGap::Empty => ("is empty", format!("check the name of its secret in the pipeline; {allow}")),
-        VariableGap::Unread(file) => {
-            ("is not set", format!("{file} has it, but Docker does not read that: add `--env-file {}`", quoted(file)))
-        }
+        VariableGap::Unset => ("is not set", format!("set the variable, or load it with `--env-file`; {allow}")),
+        VariableGap::Empty => ("is empty", format!("check the name of the CI secret that sets it; {allow}")),
+        VariableGap::Unread(file) => (
+            "is not set",
+            format!("{file} sets it, but Docker does not read that file: add `--env-file {}`", quoted(file)),
+        ),
         VariableGap::Cut(file) => (
-            "is cut short at a `$`: what follows is read as a variable, which is not set",
-            format!("put its value in single quotes in {file}, which keep a `$` as it is"),
+            "is cut short at a `$`: the rest is read as a variable, which is not set",
+            format!("put the value in single quotes in {file}, so that `$` is taken literally"),
         ),
         VariableGap::Incomplete(file) => (
-            "is incomplete: it uses a variable that is not set or empty",
-            format!("correct it in {file}; single quotes keep a `$` as it is"),
+            "is incomplete: its value uses a variable that is unset or empty",
+            format!("correct the value in {file}; in single quotes, `$` is taken literally"),
         ),
     }
 }
@@ -63,11 +93,23 @@ fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding>
         FailedLookup::NotFound if image.digest.is_none() => return None,
         FailedLookup::NotFound => ("does not have", ""),
         FailedLookup::Unavailable => {
-            ("failed when Docker looked up", "`--resolve-image changed` asks the registry less often")
+            ("failed when Docker looked up", "`--resolve-image changed` queries the registry less often")
         }
     };
     let result = if image.digest.is_some() { "the service keeps its digest" } else { "the service gets no digest" };
     let message =
         format!("{} {what} {}: {result}, and a new build under that tag is not noticed", image.host, image.short(true));
     Some(about(&proposed.after, Severity::Info, Code::NotResolved, clean(&message)).hint(hint))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn several_unset_variables_share_one_message() {
+        let message = |variables: &[&str]| without_values(variables, &VariableGap::Unset).0;
+        assert_eq!(message(&["A"]), "A is not set, so the tasks get no value for it");
+        assert_eq!(message(&["A", "B"]), "A, B are not set, so the tasks get no values for them");
+    }
 }

@@ -77,14 +77,14 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             }
             [] if failed.is_empty() => ("was rolled back", &others),
             [] => ("failed before", &failed),
-            all if all.iter().all(keeps_ending) => ("keeps ending with exit code 0", &failing),
-            _ => ("fails now", &failing),
+            all if all.iter().all(keeps_ending) => ("keeps exiting with code 0", &failing),
+            _ => ("is failing", &failing),
         };
         let names: Vec<String> = others.iter().map(|other| name_in(case.group, other)).collect();
         // The other service may have had the build under another tag.
         let lead = if failing.is_empty() && failed.is_empty() { "the build of " } else { "" };
         let message = format!("{lead}{} {verb} in {}", case.image.short(false), join_names(&names, NAMES));
-        let hint = "find the reason in the logs of that service first, or pin another image";
+        let hint = "check the other service's logs first, or pin another image";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FailsElsewhere, message, hint))
     })
 }
@@ -184,7 +184,7 @@ mod tests {
         let digest = |digit: &str| format!("@sha256:{}", digit.repeat(64));
         let (one, two) = (digest("1"), digest("2"));
         let exited = (TaskState::Failed, "task: non-zero exit (3)");
-        let warning = ["n1: bad fails now in n2 of database/other"];
+        let warning = ["n1: bad is failing in n2 of database/other"];
         for (runs, (state, error), pinned, expected) in [
             (BAD.to_owned(), exited.clone(), BAD.to_owned(), &warning[..]),
             (format!("{BAD}{one}"), exited.clone(), format!("{BAD}{one}"), &warning),
@@ -210,7 +210,7 @@ mod tests {
         let mut world = world(&[here, other.clone()]);
         let tasks = [5, 35, 65].map(|ago| ended(&other, TaskState::Complete, "", ago));
         learn(&mut world, &other, tasks.to_vec());
-        assert_eq!(said(&world, BAD), ["n1: bad keeps ending with exit code 0 in n2 of database/other"]);
+        assert_eq!(said(&world, BAD), ["n1: bad keeps exiting with code 0 in n2 of database/other"]);
 
         let update =
             UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
@@ -224,7 +224,7 @@ mod tests {
             vec![runs.clone(), ended(&paused, TaskState::Failed, "task: non-zero exit (3)", 300)],
         );
         assert_eq!(world.state(&paused.id), HealthState::Paused);
-        assert_eq!(said(&world, BAD), ["n1: bad fails now in n2 of database/other"]);
+        assert_eq!(said(&world, BAD), ["n1: bad is failing in n2 of database/other"]);
         // A node can be why a rollout is paused.
         learn(&mut world, &paused, vec![runs]);
         assert_eq!(said(&world, BAD), [""; 0]);

@@ -134,11 +134,9 @@ fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> F
         return finding;
     };
     let host = &input.world.engine.host;
-    let message = format!(
-        "{} was built on {host}, but its tasks may start on other nodes from now on",
-        short_named(freed.image())
-    );
-    let hint = Hint::from(format!("keep it on {host}, or push the image; if the other nodes have it too, use "))
+    let message =
+        format!("{} was built on {host}, but this deploy lets tasks start on other nodes", short_named(freed.image()));
+    let hint = Hint::from(format!("keep the service on {host}, or push the image; if all nodes have the image, use "))
         + Flag::Unverified;
     Finding { severity: Severity::Warning, message, ..finding }.hint(hint)
 }

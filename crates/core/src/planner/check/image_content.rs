@@ -22,7 +22,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             let message =
                 format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
             case.all(Severity::Info, Code::NotChecked, message)
-                .hint(Command::Inspect(case.image.text.clone()) + " says why")
+                .hint(Command::Inspect(case.image.text.clone()) + " shows why")
         }));
         return found;
     };
@@ -46,8 +46,8 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
             return None;
         }
         let what = if extension { "an extension-only image" } else { "an image without a command" };
-        let message = format!("image \"{text}\" has neither entry point nor command: {what} cannot run as a service");
-        let hint = "pin the server's image; build extensions into that image";
+        let message = format!("image \"{text}\" has no entrypoint or command: {what} cannot run as a service");
+        let hint = "use the server's image, and build extensions into it";
         Some(FindingWithoutSubject::new(Severity::Error, Code::NoCommand, message, hint))
     })
 }
@@ -73,7 +73,7 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
             }
             // An operator who sets a contract must learn that it was skipped.
             (Ok(_), None) if why_undescribed(case).is_some() => {
-                let message = format!("could not check contract {name}: the registry does not describe the image");
+                let message = format!("could not check contract {name}: the image's metadata could not be read");
                 let hint = "log in, make the registry reachable from here, or remove `contract`";
                 report(Severity::Warning, message, hint);
             }
@@ -87,14 +87,14 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
 fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
     let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
     if *via != FactSource::Registry {
-        return Some("only the engine gets an answer from the registry".to_owned());
+        return Some("the registry answers Docker, but not pinnace".to_owned());
     }
     let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
     // That is an error of its own.
     if matches!(why, LookupError::Broken(_)) {
         return None;
     }
-    Some(why.sentence(&case.image.host, "description of it"))
+    Some(why.sentence(&case.image.host, "metadata for the image"))
 }
 
 /// Reports that the image is built on an older build of its base image. If the image names no base, `named`
@@ -108,8 +108,12 @@ pub(crate) fn outdated(
     let named = named.or_else(|| facts.base_of(image));
     let (BaseStatus::Outdated { name, since, now }, _) = base_verdict(about, named, facts) else { return None };
     let since = since.map(|at| format!(" (built {})", at.date(0))).unwrap_or_default();
-    let message = format!("{} is built on an older {name}, which is now @{}{since}", image.short(false), now.short());
-    let hint =
-        if about.is_official(image) { String::new() } else { format!("rebuild it on {name}, then pin the new tag") };
+    let message =
+        format!("{} is based on an older build of {name}; the latest is @{}{since}", image.short(false), now.short());
+    let hint = if about.is_official(image) {
+        String::new()
+    } else {
+        format!("rebuild the image on the latest {name}, then pin the new tag")
+    };
     Some(FindingWithoutSubject::new(Severity::Info, Code::BaseOutdated, message, hint))
 }

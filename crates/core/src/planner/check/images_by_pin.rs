@@ -94,9 +94,9 @@ impl PinnedImage<'_> {
         match (&self.effective.origin, &self.effective.problem) {
             (ImageOrigin::Manifest(_), Some(problem)) => {
                 let hint = if facts.versions().known().is_some() {
-                    "set a version that it has (`postgres_version`, `spock_version`), or name an image"
+                    "set `postgres_version` and `spock_version` to versions in the manifest, or pin an image"
                 } else {
-                    "correct the manifest or its address, or name an image"
+                    "correct the version manifest or its address, or pin an image"
                 };
                 let hint = age.map_or_else(|| hint.to_owned(), |age| format!("{age}; or {hint}"));
                 let finding = Finding::new(Severity::Error, Code::VersionUnknown, subject, problem);
@@ -124,14 +124,14 @@ impl PinnedImage<'_> {
         let (image, version) = (self.effective.image.as_deref()?, self.effective.version.as_deref());
         let message = match (version, &self.effective.problem) {
             (Some(version), _) => {
-                format!("its pin is cleared: falls back to {image}, the manifest image for {version}")
+                format!("the pin is cleared: the service falls back to {image}, the manifest image for {version}")
             }
             (None, Some(problem))
                 if self.services.iter().any(|service| GroupKey::of(service).kind == GroupKind::Database) =>
             {
-                format!("its pin is cleared: keeps what it runs, {image} ({problem})")
+                format!("the pin is cleared: the service keeps running {image} ({problem})")
             }
-            (None, _) => format!("its pin is cleared: keeps what it runs, {image}"),
+            (None, _) => format!("the pin is cleared: the service keeps running {image}"),
         };
         let hint = |name: &str| match age {
             Some(age) => Hint::from(age),

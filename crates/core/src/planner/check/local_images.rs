@@ -77,7 +77,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     let cause = why.sentence(&case.image.host, "such image");
     let message = format!("{} is treated as a local image ({cause}){}", case.image.text, whereabouts(case, service));
     let hint =
-        "use " + Flag::Unverified + " to continue without a registry: a node that lacks the image cannot start it";
+        "use " + Flag::Unverified + " to continue without a registry: tasks cannot start on nodes without the image";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 
@@ -114,7 +114,11 @@ pub(super) fn whereabouts(case: &ImageCheckInput<'_>, service: &Service) -> Stri
     let answer =
         case.facts.is_here(&case.image.text).filter(|_| nodes.iter().any(|node| node.node == world.engine.host));
     if let Some(is_here) = answer {
-        clauses.push(format!("{} {}", world.engine.host, if is_here { "has it" } else { "does not have it" }));
+        clauses.push(format!(
+            "{} {}",
+            world.engine.host,
+            if is_here { "has the image" } else { "does not have the image" }
+        ));
         nodes.retain(|node| node.node != world.engine.host);
     }
     if !nodes.is_empty() {

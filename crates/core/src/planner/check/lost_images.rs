@@ -28,10 +28,10 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             checked.wants.extend((!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone())));
             if !is_on_all_nodes(world, facts, group, service, &old) {
                 let message = format!(
-                    "no rollback: the registry no longer has {}, and not all of its nodes have a copy",
+                    "cannot be rolled back: the registry no longer has {}, and some nodes have no copy",
                     old.short(false)
                 );
-                let hint = "push that image again from a node that runs it, or accept that you cannot go back";
+                let hint = "push the old image again from a node that runs it, or accept that you cannot roll back";
                 checked.findings.push(about(service, Severity::Warning, Code::OldImageGone, message).hint(hint));
             }
         }

@@ -49,7 +49,7 @@ use image_check_input::{ImageCheckInput, ImageCheckReason};
 use images_by_pin::pinned_images;
 pub(crate) use room::ReplacementOrder;
 
-use crate::finding::{Finding, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::history::{FailedBuilds, in_force, unread};
 use crate::image::failure;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, base_verdict, is_answered};
@@ -146,7 +146,18 @@ pub(crate) fn beside_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         found.extend(failed_before(case));
         found.extend(failures::fails_elsewhere(case));
     }
+    drop_downgrades_to_missing_image(&mut found);
     found
+}
+
+/// Drops the downgrade warning for services that cannot get the image at all, because it does not exist.
+fn drop_downgrades_to_missing_image(findings: &mut Vec<Finding>) {
+    let missing = findings.iter().filter(|finding| finding.is(Code::NotFound) && finding.severity == Severity::Error);
+    let blocked: BTreeSet<String> = missing.flat_map(|finding| finding.services.clone()).collect();
+    findings.retain(|finding| {
+        let is_warning = finding.is(Code::Downgrade) && finding.severity == Severity::Warning;
+        !(is_warning && finding.services.iter().all(|name| blocked.contains(name)))
+    });
 }
 
 /// Returns whether a failed look-up of an image is an error, which blocks its step. `ran`: the image ran in
@@ -249,4 +260,19 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
 pub fn members(group: &GroupKey, world: &World) -> Vec<String> {
     let names: BTreeSet<String> = world.members(group).map(crate::swarm::member_of).collect();
     names.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_missing_image_is_not_also_a_downgrade() {
+        let finding = |severity, code, name: &str| Finding::new(severity, code, name, "").on([name.to_owned()]);
+        let missing = finding(Severity::Error, Code::NotFound, "api");
+        let [blocked, other] = ["api", "web"].map(|name| finding(Severity::Warning, Code::Downgrade, name));
+        let mut findings = vec![missing.clone(), blocked, other.clone()];
+        drop_downgrades_to_missing_image(&mut findings);
+        assert_eq!(findings, [missing, other]);
+    }
 }

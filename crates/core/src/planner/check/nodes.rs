@@ -17,8 +17,8 @@ use crate::world::exposure::Exposure;
 use crate::world::rejections::Rejections;
 
 /// The way of a removed node's machine back into the swarm.
-pub const REJOIN: &str =
-    "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: it becomes a new node";
+pub const REJOIN: &str = "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: \
+    it joins as a new node";
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
@@ -43,7 +43,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     }
     if (managers, votes.members) == (1, 2) {
         let message = "with 2 managers, the swarm loses its quorum if either one fails";
-        let hint = "promote a third node too: then one manager may fail";
+        let hint = "promote a third node too, so that the swarm survives the loss of one manager";
         checked.findings.push(Finding::new(Severity::Info, Code::ManagerMajority, "managers", message).hint(hint));
     }
     checked
@@ -68,7 +68,7 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
             TaskFate::Lost | TaskFate::MayBeLost => {
                 let lost = about(Code::TaskLost, task.why.clone(), "").on([task.service.clone()]);
                 Some(lost.service_hint(|name| {
-                    format!("start it again afterwards: {}", Command::Redeploy(name.to_owned(), Vec::new()))
+                    format!("restart the service afterwards: {}", Command::Redeploy(name.to_owned(), Vec::new()))
                 }))
             }
             TaskFate::Stranded | TaskFate::MayStrand => {
@@ -77,21 +77,22 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
                     TaskFate::MayStrand if let Some(hint) = &of_rejection => hint,
                     _ if !of_member.is_empty() => &of_member,
                     TaskFate::Stranded if task.is_last => {
-                        &format!("the service is down until this node {as_before} again, or another one accepts it")
+                        &format!("the service is down until this node {as_before} again, or another node can run it")
                     }
                     TaskFate::Stranded => {
-                        &format!("this task stays pending until this node {as_before} again, or another one accepts it")
+                        &format!("the task stays pending until this node {as_before} again, or another node can run it")
                     }
-                    _ if is_gone(&task.service_id) => "push its image again, or load it on another node first",
-                    _ => "it may stay pending, so make room on the other nodes first",
+                    _ if is_gone(&task.service_id) => "push the image again, or load it on another node first",
+                    _ => "the task may stay pending, so free resources on the other nodes first",
                 };
                 Some(about(Code::TaskStranded, task.why.clone(), hint))
             }
             TaskFate::Moves | TaskFate::Ends | TaskFate::Stays | TaskFate::Starts | TaskFate::MayStart => None,
         });
         if let Some(image) = &task.returns_with {
-            let message = format!("its replacement runs the service's current spec, {}", short(image));
-            let hint = "if its rollout is paused or failed, roll the service back first; else wait for it to finish";
+            let message = format!("the replacement task runs the service's current spec, with {}", short(image));
+            let hint =
+                "roll the service back first if its rollout is paused or failed; otherwise let the rollout finish";
             found.push(about(Code::ReturnsChanged, message, hint));
         }
     }
@@ -112,10 +113,10 @@ fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> Stri
         let Some(service) = service.filter(|service| Database::of(service).is_some()) else { return String::new() };
         let group = GroupKey::of(service);
         if input.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
-            return format!("its cluster lacks this member until the node {as_before} again");
+            return format!("the database cluster is without this member until the node {as_before} again");
         }
 
-        let hint = "it seems to be a member of a database: fail over first if it is the primary";
+        let hint = "the service seems to be a member of a database cluster: fail over first if it is the primary";
         return Exposure::of(input.world, service).peers().next().map(|_| hint.to_owned()).unwrap_or_default();
     };
     let member = member_of(service);
@@ -129,7 +130,7 @@ fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> Stri
         }
         OtherInstances::None => format!("{member} runs nowhere else: it is down {until}"),
         OtherInstances::Unknown => {
-            format!("it is not known whether {member} runs elsewhere: it may be down {until}")
+            format!("{member} is not known to run elsewhere: it may be down {until}")
         }
     }
 }
@@ -141,8 +142,8 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
     let more = "promote another node first, or accept that the loss of one manager stops all changes";
     if action == NodeAction::Promote {
         if node.state != NodeState::Ready {
-            let message = format!("the node is {}: it could not vote", node.state);
-            let hint = "start it first, and promote it then";
+            let message = format!("the node is {}, so it could not vote as a manager", node.state);
+            let hint = "start the node first, then promote it";
             return vec![about(Severity::Error, Code::NodeUnusable, message, hint)];
         }
         return even(after).map(|text| majority(Severity::Info, text, "")).into_iter().collect();
@@ -150,7 +151,7 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
     if input.world.engine.node == node.id {
         let others = input.world.nodes.values().filter(|other| other.reachability.is_some() && other.id != node.id);
         let others: Vec<String> = others.map(|other| clean(&other.hostname)).collect();
-        let message = "pinnace is connected through this node, which would no longer answer for the swarm".to_owned();
+        let message = "pinnace is connected through this node, and would lose access to the swarm".to_owned();
         let hint = match &others[..] {
             [] => "promote another node first, and connect through it".to_owned(),
             others => format!("connect through another manager: {}", others.join(", ")),
@@ -159,23 +160,28 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
     }
     let (reachable, members) = (after.reachable, after.members);
     if members == 0 {
-        return vec![majority(Severity::Error, "it is the last manager".into(), "promote another node first")];
+        return vec![majority(Severity::Error, "the node is the last manager".into(), "promote another node first")];
     }
     if after.spare().is_none() {
-        let message = format!("{reachable} of {members} managers would be reachable: no majority");
+        let message = format!("{reachable} of {members} managers would be reachable: no quorum");
         let hint = "bring the unreachable managers back, or demote them first";
         return vec![majority(Severity::Error, message, hint)];
     }
     let mut found = Vec::new();
     if node.leader {
-        let message = "it is the leader: another manager takes over, which interrupts writes for a moment".to_owned();
-        found.push(majority(Severity::Warning, message, "demote another manager, if any will do"));
+        let message =
+            "the node is the leader: changes to the swarm pause briefly while another manager takes over".to_owned();
+        found.push(majority(Severity::Warning, message, "demote a different manager instead, if you can"));
     }
     // A manager that is lost already has no vote to lose.
     let severity = if node.is_reachable_manager() { Severity::Warning } else { Severity::Info };
     match members {
-        1 => found.push(majority(severity, "1 manager remains, and it may not be lost".into(), more)),
-        2 => found.push(majority(severity, "2 managers remain, and neither may be lost".into(), more)),
+        1 => found.push(majority(severity, "1 manager remains: the swarm cannot be managed if it fails".into(), more)),
+        2 => found.push(majority(
+            severity,
+            "2 managers remain: the swarm loses its quorum if either one fails".into(),
+            more,
+        )),
         _ => found.extend(even(after).map(|text| majority(Severity::Info, text, ""))),
     }
     found
@@ -185,19 +191,19 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
 fn even(votes: ManagerVotes) -> Option<String> {
     let members = votes.members;
     let is_even = members.is_multiple_of(2) && members > 2;
-    is_even.then(|| format!("{members} managers tolerate no more losses than {}", members - 1))
+    is_even.then(|| format!("{members} managers tolerate no more failures than {}", members - 1))
 }
 
 /// Returns the reason why a node cannot be removed now; `None` if it can.
 pub fn removal_obstacle(node: &Node) -> Option<Problem> {
     if node.state != NodeState::Down {
         let message = format!("the node is {}: only a node that is down can be removed", node.state);
-        return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
+        return Some(Problem::new(message, "to remove the node, drain it and shut down its machine first"));
     }
     if node.role != Role::Manager && node.reachability.is_none() {
         return None;
     }
-    let message = "it is a manager, and counts for the majority as long as it is one";
+    let message = "the node is a manager, and still counts towards the quorum";
     Some(Problem::new(message, "demote it first with " + Command::DemoteNode(node.hostname.clone())))
 }
 
@@ -215,9 +221,9 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
     for service in input.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
         let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
         let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
-        let message = format!("no remaining node satisfies its placement ({rules})");
+        let message = format!("no remaining node satisfies the service's placement ({rules})");
         let hint = format!(
-            "change its constraint, or label another node: {}",
+            "change the constraint, or label another node: {}",
             Command::LabelNode("NODE".to_owned(), vec!["KEY=VALUE".to_owned()])
         );
         found.push(Finding::new(Severity::Warning, Code::TaskStranded, clean(&service.name), message).hint(hint));

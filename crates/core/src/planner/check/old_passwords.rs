@@ -47,7 +47,8 @@ pub(crate) fn check(
     }
 
     let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or(&part.key.name)).collect();
-    let message = format!("this brings back a password or secret that a working deploy replaced: {}", names.join(", "));
+    let message =
+        format!("this plan restores an old password or secret that a successful deploy replaced: {}", names.join(", "));
     // The successor of a secret may be another part.
     let mut choices: Vec<&str> =
         old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();
@@ -59,7 +60,10 @@ pub(crate) fn check(
         }
         None => Command::With(without),
     };
-    Some(about(service, Severity::Warning, Code::OldPassword, clean(&message)).hint("keep the current one with " + how))
+    Some(
+        about(service, Severity::Warning, Code::OldPassword, clean(&message))
+            .hint("keep the current value with " + how),
+    )
 }
 
 fn is_secret(part: &SpecPart) -> bool {

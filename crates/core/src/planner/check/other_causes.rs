@@ -14,7 +14,7 @@ use crate::world::{OtherEdit, World};
 
 /// Says that only the operator can undo an edit.
 pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
-    "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or correct a variable with "
+    "Docker no longer has the revision that worked: deploy the earlier stack file, or fix an environment variable with "
         + Command::Set(service.to_owned(), vec![Flag::EnvAdd])
         + keep_copies(world)
 }
@@ -25,7 +25,7 @@ pub(crate) fn keep_copies(world: &World) -> Hint {
     if world.keeps_releases() || world.release_loss().is_some() {
         Hint::default()
     } else {
-        "; " + Command::EnableReleases + " keeps such copies from now on"
+        "; " + Command::EnableReleases + " saves working revisions from now on"
     }
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
     }
     let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
         // Its write replaces no task, but it overwrites the previous spec all the same.
-        let warning = other_edit(world, service, Some("this plan does not undo that"))?;
+        let warning = other_edit(world, service, Some("this plan keeps that edit"))?;
         return worked_with_other_parts(world, service).then_some(warning);
     };
     // Its task runs, and that proves nothing.
@@ -52,7 +52,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
         return None;
     }
     if image.restore().is_some() {
-        return not_the_image(world, service, "its current revision").or_else(|| ran_since(world, service, image));
+        return not_the_image(world, service, "the current revision").or_else(|| ran_since(world, service, image));
     }
     let edit = other_edit(world, service, Some(&risk(world, service)));
     if edit.is_some() || !is_rollback || image.keeps_image() {
@@ -67,9 +67,8 @@ pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Findin
     if !state.is_loop() && !matches!(state, HealthState::Failing | HealthState::Paused) {
         return None;
     }
-    let message =
-        "it is already failing, so it will likely fail with the new image too, which undoes the other updates";
-    let hint = "update it alone first, or apply with `--on-failure continue`";
+    let message = "the service is already failing; if the new image fails too, the other updates are rolled back";
+    let hint = "update this service alone first, or add `--on-failure continue`";
     Some(about(service, Severity::Info, Code::AlreadyFailing, message).hint(hint))
 }
 
@@ -77,8 +76,10 @@ pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Findin
 /// service; `None` if it leaves it alone.
 pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>) -> Option<Finding> {
     let edit = edited(&world.other_edit(service)?);
-    let message =
-        format!("{edit} changed, and no task is known to have run well since; {}", effect.unwrap_or("that stays"));
+    let message = format!(
+        "{edit} changed, and no task is known to have run well since; {}",
+        effect.unwrap_or("that edit stays in place")
+    );
     Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(way_out(world, service, effect.is_some())))
 }
 
@@ -95,11 +96,11 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
         })
     });
     let hint = match earlier {
-        Some(_) => "if this image needs the earlier state, take those parts too (" + Flag::WithAll + ")",
-        None => "make sure that this image works with it".into(),
+        Some(_) => "if this image needs the earlier settings, restore them too (" + Flag::WithAll + ")",
+        None => "make sure that this image works with the current settings".into(),
     };
     let (severity, message) = if came_later && !world.is_unsettled(service) {
-        (Severity::Info, format!("{edit} changed since {image} ran, and stays"))
+        (Severity::Info, format!("{edit} changed since {image} ran; this plan keeps that edit"))
     } else {
         (Severity::Warning, format!("{edit} changed since {image} ran; {}", risk(world, service)))
     };
@@ -113,7 +114,7 @@ fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Findi
     if !fails || revisions(world, service).first()?.verdict != RunVerdict::Ran {
         return None;
     }
-    let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
+    let message = format!("the service ran well after its last edit, so {} may not be the cause", clean(&parts));
     Some(cause_in_doubt(service, message))
 }
 
@@ -124,9 +125,9 @@ fn edited(edit: &OtherEdit) -> String {
 /// Describes what a plan that leaves the edit in place may do to a service.
 fn risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
-        0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
-        1 => "this plan does not undo that, and may take down the only running task".to_owned(),
-        running => format!("this plan does not undo that, and may take down the {running} running tasks"),
+        0 => "this plan keeps that edit, so the new tasks may fail too".to_owned(),
+        1 => "this plan keeps that edit, and may take down the only running task".to_owned(),
+        running => format!("this plan keeps that edit, and may take down the {running} running tasks"),
     }
 }
 
@@ -140,7 +141,7 @@ fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     };
     let is_released = world.releases(&GroupKey::of(service)).worked(&service.name).next().is_some();
     match (worked_with_other_parts(world, service), is_posted && !is_released) {
-        (true, true) => rollback + "; after this plan, the engine may have no copy left of what worked",
+        (true, true) => rollback + "; after this plan, Docker may no longer have the revision that worked",
         (true, false) => rollback,
         (false, _) => copy_is_gone(world, &service.name),
     }
@@ -163,15 +164,15 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
         return None;
     }
     let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
-    let (tasks, them) = (plural(good, "task"), if good == 1 { "it" } else { "them" });
+    let (tasks, them) = (plural(good, "task"), if good == 1 { "that task" } else { "those tasks" });
     let message =
-        format!("{what} runs well in {good} {tasks}, so that may not be the cause; this plan replaces {them} too");
+        format!("{what} runs well in {good} {tasks}, so it may not be the cause; this plan replaces {them} too");
     Some(cause_in_doubt(service, message))
 }
 
 fn cause_in_doubt(service: &Service, message: String) -> Finding {
     let how = Command::Why(service.name.clone())
-        + " shows what is known, and "
+        + " shows the diagnosis, and "
         + Command::Logs(service.name.clone())
         + " the logs";
     about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)

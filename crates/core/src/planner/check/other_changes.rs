@@ -54,9 +54,9 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 fn wait_or_end(ticket: &ChangeTicket) -> Hint {
     // A question, such as that of a hold, never ends by itself.
     let lead = if ticket.labels.question().is_some() {
-        "end it first with "
+        "end that change first with "
     } else {
-        "wait for it to finish, or end it first with "
+        "wait for that change to finish, or end it with "
     };
     lead + Command::Resume(ticket.name(), Vec::new())
 }
@@ -67,6 +67,6 @@ fn ended_canary(input: &Inputs<'_>) -> Option<Finding> {
     let service = input.world.service_named(&hold.service)?;
     let waiting = input.world.running_tasks(&service.id).find(|task| !same(&task.image, service.image()))?;
     let (from, to) = apart(service.image(), &waiting.image);
-    let message = format!("the canary of {} goes back from {from} to {to}", clean(&service.name));
+    let message = format!("the canary of {} is rolled back from {from} to {to}", clean(&service.name));
     Some(input.finding(Severity::Info, Code::ChangeUnfinished, message))
 }

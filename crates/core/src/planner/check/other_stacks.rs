@@ -53,9 +53,11 @@ fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
             input.world.services.values().filter(uses_it).map(|service| service.name.as_str()).collect();
         if !users.is_empty() {
             let users = join_names(&Vec::from_iter(users), NAMED);
-            let message =
-                format!("the {} {base} {verb} a new version, and the old one stays in {users}", resource.word());
-            let hint = "give those services the new version's name, and deploy them too";
+            let message = format!(
+                "the {} {base} {verb} a new version, but the old one is still used by {users}",
+                resource.word()
+            );
+            let hint = "point those services to the new version, and deploy them too";
             found.push(input.finding(Severity::Info, Code::Rotation, clean(&message)).hint(hint));
         }
     }
@@ -83,12 +85,13 @@ fn shared_name(input: &Inputs<'_>, draft: &Draft<'_>, after: &Service, before: O
             }
         }
     }
-    let verb = if rivals.len() == 1 { "answers" } else { "answer" };
+    let verb = if rivals.len() == 1 { "has" } else { "have" };
     let whole = *rivals.first()?;
     let [rivals, clients] = [rivals, clients].map(|names| join_names(&Vec::from_iter(names), NAMED));
-    let message = format!("{rivals} {verb} to the same name in a shared network, so {clients} may reach either");
+    let message =
+        format!("{rivals} {verb} the same DNS name on a shared network, so {clients} may reach either service");
     Some(
         about(after, Severity::Info, Code::NameShared, clean(&message))
-            .hint(clean(&format!("use whole names, such as {whole}"))),
+            .hint(clean(&format!("use full service names, such as {whole}"))),
     )
 }

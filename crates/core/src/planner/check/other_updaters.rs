@@ -54,7 +54,7 @@ fn how_to_stop(updater: &Service) -> Hint {
         ServiceMode::Replicated(_) => Command::Line(Command::Scale(updater.name.clone(), 0).line()),
         _ => Command::Line(format!("docker service rm {name}")),
     };
-    command + " stops it"
+    command + " stops the updater"
 }
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {

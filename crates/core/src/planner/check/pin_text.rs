@@ -48,9 +48,10 @@ fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) 
         } else {
             (Severity::Error, ", with different images")
         };
-        let message = format!("it is pinned twice, as `{}` and as `{}`{effect}", first.written(), second.written());
+        let message =
+            format!("the service is pinned twice, as `{}` and as `{}`{effect}", first.written(), second.written());
         let finding = Finding::new(severity, Code::PinShadowed, clean(&service.name), clean(&message))
-            .hint("both are the same pin: delete one of them");
+            .hint("both names refer to the same service: delete one of the pins");
         for name in names {
             let at = doc.place.get(&name).cloned().unwrap_or_default();
             found.push(SpannedFinding { key: Some(name), at, finding: finding.clone() });
@@ -70,8 +71,8 @@ fn unknown_names(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFi
         let is_pinned = doc.pins.contains_key(key);
         let (message, hint) = match key {
             PinScope::Group if group.kind == GroupKind::Stack && is_pinned => (
-                "the services of a stack need separate pins: one image for all of them is a mistake".to_owned(),
-                format!("pin them by name: {}", first_names(&names)),
+                "a stack cannot be pinned to one image: each service needs its own pin".to_owned(),
+                format!("pin the services by name: {}", first_names(&names)),
             ),
             PinScope::Service(name) | PinScope::Member(name) if !known.contains(key) => {
                 let what = if matches!(key, PinScope::Service(_)) { "service" } else { "db node" };

@@ -33,15 +33,18 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             let holder = holders[&port].iter().find(|(other, held)| other.name != after.name && held.excludes(mode));
             let Some((holder, _)) = holder else { continue };
             let (why, hint) = match draft.claimed_ports.get(&holder.name) {
-                Some(claimed) if excludes(claimed, &port, mode) => ("", "give one of them another port".to_owned()),
-                Some(claimed) if !own.iter().any(|(port, mode)| excludes(claimed, port, *mode)) => continue,
-                Some(_) => {
-                    (", which waits for a port of this one", "swap them in two deploys, using a third port".to_owned())
+                Some(claimed) if excludes(claimed, &port, mode) => {
+                    ("", "give one of the two services another port".to_owned())
                 }
+                Some(claimed) if !own.iter().any(|(port, mode)| excludes(claimed, port, *mode)) => continue,
+                Some(_) => (
+                    ", which in turn needs a port of this service",
+                    "swap the ports in two deploys, using a third port".to_owned(),
+                ),
                 None if draft.steps.iter().any(|step| step.removes_service() && step.is_on(&holder.id)) => continue,
                 None => ("", "choose another port".to_owned()),
             };
-            let message = format!("port {port} belongs to {}{why}", clean(&holder.name));
+            let message = format!("port {port} is already published by {}{why}", clean(&holder.name));
             checked
                 .findings
                 .push(Finding::new(Severity::Error, Code::EngineRefuses, member_of(after), message).hint(hint));
@@ -61,7 +64,7 @@ fn unprobed(before: &Service, after: &Service) -> Option<Finding> {
             && port.target != probe.port
             && before.names.ports.iter().any(led_there)
     })?;
-    let message = format!("its published port {port:#} no longer leads to port {}, which its probe asks", probe.port);
-    let hint = format!("correct its `ports`, or let `{PROBE_LABEL}` ask port {}", port.target);
+    let message = format!("published port {port:#} no longer targets port {}, which the probe checks", probe.port);
+    let hint = format!("correct the service's `ports`, or point `{PROBE_LABEL}` to port {}", port.target);
     Some(about(after, Severity::Warning, Code::PortUnprobed, message).hint(hint))
 }

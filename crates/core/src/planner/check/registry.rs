@@ -65,10 +65,10 @@ fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
     let missing = format!("tag {typed} does not exist in {repository}");
     let (message, hint) = match read_typed(case.image, &case.services, case.world, case.facts) {
         TypedTag::Ambiguous(tags) => {
-            (format!("{typed} fits several tags of {repository}"), format!("choose one of: {}", first_names(&tags)))
+            (format!("{typed} matches several tags of {repository}"), format!("choose one of: {}", first_names(&tags)))
         }
         TypedTag::Unsure(tag) => {
-            (missing, format!("the registry has more tags than were read, so write the whole one; did you mean {tag}?"))
+            (missing, format!("not all tags could be read, so type the full tag; did you mean {tag}?"))
         }
         _ => (missing, format!("did you mean {}?", case.facts.meant_tag(case.image)?)),
     };
@@ -84,17 +84,17 @@ fn disagreement(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let host = &case.image.host;
     let (message, hint) = match case.facts.engine(&case.image.text) {
         Fact::Known { value: theirs, .. } if theirs.digest != ours.digest => (
-            format!("{host} has @{} here, but the engine sees @{}", ours.digest.short(), theirs.digest.short()),
+            format!("pinnace gets @{} from {host}, but Docker gets @{}", ours.digest.short(), theirs.digest.short()),
             "a mirror or a proxy may serve an old copy: check Registry Mirrors in `docker info`".to_owned(),
         ),
         Fact::Failed { why: LookupError::Filtered, .. } => return None,
         Fact::Failed { why, .. } if why.concerns_login() => (
-            format!("{host} accepts the credentials from here, but not the same ones from the engine"),
-            "nodes that do not have it cached may not get it: try `docker pull` on a node".to_owned(),
+            format!("{host} accepts the credentials from pinnace, but refuses them from Docker"),
+            "nodes may be unable to pull the image: try `docker pull` on a node".to_owned(),
         ),
         Fact::Failed { why, .. } => (
-            format!("{host} has it, but the engine cannot get it: {}", why.text()),
-            "nodes pull as the engine does: check its proxy, DNS, mirrors and insecure registries".to_owned(),
+            format!("{host} has the image, but Docker cannot get it: {}", why.text()),
+            "the nodes may fail too: check the Docker daemon's proxy, DNS, mirrors and insecure registries".to_owned(),
         ),
         _ => return None,
     };
@@ -164,18 +164,17 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
     }
     if !strays.is_empty() {
         let message = format!(
-            "{text} is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
+            "{text} is built for {made_for}, but Docker may also place tasks on {}, where they fail",
             list(&strays)
         );
         let add: Vec<Flag> =
             stray_architectures.iter().map(|own| Flag::ConstraintAdd(format!("node.platform.arch!={own}"))).collect();
-        let hint =
-            |name: &str| format!("keep its tasks away from them first: {}", Command::Set(name.to_owned(), add.clone()));
+        let hint = |name: &str| format!("exclude those nodes first: {}", Command::Set(name.to_owned(), add.clone()));
         found.push(case.all(Severity::Warning, Code::PlatformMissing, message).service_hint(hint));
     }
     if !infos.is_empty() {
-        let message = format!("{text} is built for {made_for}: its tasks will not run on {}", list(&infos));
-        let hint = "nothing to do if the other nodes are enough for it";
+        let message = format!("{text} is built for {made_for}: no tasks will run on {}", list(&infos));
+        let hint = "nothing to do if the other nodes are enough for the service";
         found.push(case.all(Severity::Info, Code::PlatformMissing, message).hint(hint).on([]));
     }
     found.extend(case.each(|service| newer_arm(case, service)));

@@ -39,7 +39,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         let Some(remedy) = remedy(input.facts, service, &rejections) else { continue };
         checked.wants.extend(queries(world, input.facts, service, &rejections));
         let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
-        let message = format!("new tasks may be rejected, as earlier ones were: {}", rejections.describe());
+        let message = format!("earlier tasks were rejected, and new ones may be too: {}", rejections.describe());
         checked.findings.push(about(service, severity, Code::NodeRejects, message).hint(remedy.to_string()));
     }
     checked

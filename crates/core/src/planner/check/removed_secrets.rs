@@ -37,7 +37,7 @@ pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<F
         removed.iter().copied().map(text).collect::<Vec<_>>().join(separator)
     };
     let names = each(" and ", |reference| format!("the {} {}", reference.kind.word(), reference.name));
-    let message = format!("its spec names {names}, which {verb} removed: the engine refuses every update of this spec");
+    let message = format!("the service uses {names}, which {verb} removed, so Docker refuses every update");
     // One command for all of them, since the engine refuses a spec in which one is left.
     let remove = each(" ", |reference| format!("--{}-rm {}", reference.kind.word(), quoted(&reference.name)));
     let add = each(" ", |reference| {

@@ -40,31 +40,31 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating if is_fewer && tasks.iter().any(Task::waits_for_node) => {
             let message = format!(
-                "its update to `{}` waits for a node, and goes on if fewer replicas make room",
+                "the update to `{}` is waiting for a node, and continues if scaling down makes room",
                 clean(&short(service.image()))
             );
             return Some(FindingWithoutSubject::new(
                 Severity::Warning,
                 Code::RolloutActive,
                 message,
-                "to keep the image that runs, use " + Command::rollback(name) + " instead",
+                "to keep the running image, use " + Command::rollback(name) + " instead",
             ));
         }
         UpdateState::Updating => (
-            "its rollout is running, and a new replica count would restart it",
-            "wait until it ends, or end it with " + Command::rollback(name) + "; then scale",
+            "a rollout is in progress, and a new replica count would restart it",
+            "wait for the rollout to end, or end it with " + Command::rollback(name) + "; then scale",
         ),
         UpdateState::RollbackStarted => (
-            "the engine is rolling it back, and a new replica count would interfere",
+            "Docker is rolling the service back, and a new replica count would interfere",
             "wait until the rollback ends; then scale".into(),
         ),
         UpdateState::Paused | UpdateState::RollbackPaused => (
-            "its rollout is paused, and a new replica count would resume it",
-            "end it first with " + Command::rollback(name) + "; then scale",
+            "the rollout is paused, and a new replica count would resume it",
+            "end the rollout first with " + Command::rollback(name) + "; then scale",
         ),
         _ => return None,
     };
-    let tasks = if to == 0 { "after a stop, every task would start" } else { "the engine would start more tasks" };
+    let tasks = if to == 0 { "after a stop, every task would start" } else { "Docker would start more tasks" };
     let message = format!("{what}: {tasks} with the image `{}`", clean(&short(service.image())));
     Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
 }
@@ -75,8 +75,8 @@ pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
         return None;
     }
     let holds = shared_database(service, TaskPair::Replicas)?;
-    let message = format!("{holds}: two database servers on one data directory destroy it");
-    let hint = "keep it at 1; for more servers add replicas that have their own data, as the database's tool does";
+    let message = format!("{holds}: two database servers on one data directory corrupt the data");
+    let hint = "keep 1 replica; for more servers, set up database replication with separate data for each";
     Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))
 }
 
@@ -90,8 +90,8 @@ fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithou
     let first = mounts.first()?;
     let more = if mounts.len() > 1 { format!(" and {} more", mounts.len() - 1) } else { String::new() };
     let message =
-        format!("its tasks write to {first}{more}: new ones write to the same data, or to that of another node");
-    let hint = "make sure that the program allows both";
+        format!("the tasks write to {first}{more}: new tasks share that data, or see other data on another node");
+    let hint = "make sure that the application can handle both cases";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::SharedStorage, message, hint))
 }
 
@@ -99,11 +99,12 @@ fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithou
 fn control_plane(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
     let (message, hint) = match (from, to) {
         (_, 0) if is_postgres(service) => (
-            "stops a database instance; the pgEdge control plane starts it again the next time it updates the database",
-            "make sure that the database can do without it, and that the control plane is not working on it",
+            "stops a database instance; the pgEdge control plane's next update starts it again",
+            "make sure that the database can do without this instance, and that no control plane task is running",
         ),
         (0, 1) if is_postgres(service) => (
-            "starts a database instance that the pgEdge control plane may have stopped on purpose, as it does to restore data",
+            "starts a database instance that the pgEdge control plane may have stopped on purpose, such as for a \
+             restore",
             "make sure that the control plane has no running task for this database",
         ),
         _ => return None,
@@ -118,22 +119,21 @@ fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Fi
         FindingWithoutSubject::new(Severity::Info, Code::WillBeOverwritten, message, "").about(&[service], world)
     };
     if let Some(label) = autoscaler(service) {
-        let message = format!("its label `{}` leaves the number of replicas to an autoscaler", clean(label));
+        let message = format!("the label `{}` lets an autoscaler set the replica count", clean(label));
         found.push(
-            info(&message)
-                .hint("the autoscaler may set another number at any time: change its limits, or stop it first"),
+            info(&message).hint("the autoscaler may change the count at any time: change its limits, or stop it first"),
         );
     }
     match group.kind {
         GroupKind::Stack if service.label(STACK_IMAGE).is_some() => {
             found.push(
                 info("the next `docker stack deploy` restores the stack file's replica count")
-                    .hint(Hint::from(format!("set `deploy.replicas: {to}` there to keep it"))),
+                    .hint(Hint::from(format!("to keep the new count, set `deploy.replicas: {to}` in the file"))),
             );
         }
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
-            info("the pgEdge control plane sets its own number the next time it updates this service")
-                .hint("the database's spec has no replica count: there is no permanent fix"),
+            info("the pgEdge control plane resets the replica count the next time it updates this service")
+                .hint("the database spec has no replica count, so this change cannot be made permanent"),
         ),
         _ => {}
     }
@@ -182,11 +182,11 @@ pub(crate) fn place<'a>(
             .filter_map(|node| Some((*node, loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay)?)));
         let refusals: Vec<_> = refusals.collect();
         let why = if refusals.is_empty() {
-            "its constraints and platforms allow no node".to_owned()
+            "no node matches the service's constraints and platforms".to_owned()
         } else {
             listed(&refusals)
         };
-        let message = format!("its nodes have room for {placed} of {added} new tasks, the others stay pending: {why}");
+        let message = format!("the nodes have room for {placed} of {added} new tasks, so the rest stay pending: {why}");
         let warning = FindingWithoutSubject::new(Severity::Warning, Code::NoRoom, message, remedy(&refusals));
         return (open, Some(warning));
     }
@@ -302,6 +302,6 @@ mod tests {
         assert_eq!(place(&one, 1, &world, &mut loads), (vec!["a".to_owned(), "b".to_owned()], None));
         let (open, warning) = place(&other, 2, &world, &mut loads);
         assert_eq!(open, ["b"]);
-        assert!(warning.is_some_and(|warning| warning.message.starts_with("its nodes have room for 1 of 2 new tasks")));
+        assert!(warning.is_some_and(|warning| warning.message.starts_with("the nodes have room for 1 of 2 new tasks")));
     }
 }

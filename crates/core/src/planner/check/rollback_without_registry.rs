@@ -28,7 +28,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
             Severity::Error,
             said.code,
             message,
-            "build or push it again, or choose another image",
+            "build or push the image again, or choose another image",
         );
     }
     if let Some(local) = super::local_images::assess(case, service) {
@@ -75,7 +75,7 @@ pub(crate) fn has_copy(world: &World, service: &Service, image: &ImageRef) -> bo
 pub fn reason(image: &ImageRef, why: &LookupError) -> String {
     let host = &image.host;
     match why {
-        LookupError::NotFound if image.digest.is_some() => format!("{host} no longer has it"),
+        LookupError::NotFound if image.digest.is_some() => format!("{host} no longer has the image"),
         _ => why.sentence(host, "such image"),
     }
 }

@@ -67,7 +67,7 @@ pub(super) fn check(
             }
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
-                "free room on a node first: another edit of the service would spread the image of its current rollout"
+                "free room on a node first: editing the service now would give more tasks the image being rolled out"
                     .into()
             }
             _ => Hint::from(format!(
@@ -82,7 +82,7 @@ pub(super) fn check(
     }
     let refusals: Vec<_> =
         if is_global { refusals(OwnTasks::Leave).collect() } else { refusals(OwnTasks::Stay).collect() };
-    let message = format!("its nodes have room for {total} of {wanted} new tasks: {}", listed(&refusals));
+    let message = format!("the nodes have room for {total} of {wanted} new tasks: {}", listed(&refusals));
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NoRoom, message, remedy(&refusals)))
 }
 
@@ -93,15 +93,15 @@ pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> Hint {
     // An unavailable node is the cause only if no other node refuses.
     let first = refusals.iter().map(|(_, refusal)| refusal).find(|refusal| **refusal != Refusal::Unavailable);
     let advice = match first {
-        Some(Refusal::Resources(_)) => "free resources on a node, or lower what the service reserves",
+        Some(Refusal::Resources(_)) => "free resources on a node, or lower the service's reservations",
         Some(Refusal::HostModePort(_)) => "free the port on a node, or publish another one",
         Some(Refusal::MaxPerNode(_)) if is_inactive => {
-            "make another node available, or raise the service's maximum of tasks per node"
+            "make another node available, or raise the service's `max_replicas_per_node`"
         }
-        Some(Refusal::MaxPerNode(_)) => "add a node, or raise the service's maximum of tasks per node",
+        Some(Refusal::MaxPerNode(_)) => "add a node, or raise the service's `max_replicas_per_node`",
         Some(Refusal::Plugin(_)) => "install the plugin on a node first",
         _ if is_inactive => return format!("make a node available first: {}", Command::activate_a_node()).into(),
-        _ if refusals.is_empty() => "add a node that its constraints and platforms allow, or change them",
+        _ if refusals.is_empty() => "add a node that matches the service's constraints and platforms, or change those",
         _ => "start the nodes that do not respond, or add another one",
     };
     advice.into()
@@ -185,7 +185,8 @@ mod tests {
                 &limited,
                 &["c"],
                 StopFirst,
-                "warning: its nodes have room for 2 of 3 new tasks: c (accepts no new tasks), a, b (has the maximum of 1 per node)"
+                "warning: the nodes have room for 2 of 3 new tasks: c (accepts no new tasks), a, b (has the maximum \
+                 of 1 per node)"
                     .into(),
             ),
             // Other findings report that no node is open.

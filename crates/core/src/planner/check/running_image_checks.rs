@@ -167,7 +167,7 @@ pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
         return None;
     }
     let message = format!("{} has no digest; the next restart may pull another image", image.text);
-    let hint = "pin it with its digest, so that restarts use the same image";
+    let hint = "pin the image by digest, so that restarts use the same image";
     Some(FindingWithoutSubject::new(Severity::Info, Code::RunsByTag, message, hint))
 }
 
@@ -175,10 +175,10 @@ pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
 fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World) -> Option<FindingWithoutSubject> {
     let drift = drift::of(world, group, in_force, service)?;
     let (due, has) = apart(&drift.due, &drift.has);
-    let message = format!("pinned to {due}, runs {has}: {}", drift.describe());
-    let hint = "plan the pin again with "
+    let message = format!("pinned to {due}, but runs {has}: {}", drift.describe());
+    let hint = "restore the pinned image with "
         + Command::Apply(GroupKey::of(service).to_string(), vec![Flag::Drift])
-        + ", or pin what runs with "
+        + ", or pin the running image with "
         + Flag::AcceptDrift;
     Some(FindingWithoutSubject::new(Severity::Info, Code::Drifted, message, hint))
 }
@@ -189,6 +189,6 @@ fn manifest_old(facts: &Facts) -> Option<Finding> {
     let problem = manifest.problem.as_ref()?;
     let of = manifest.at.map(|at| format!(" ({at})")).unwrap_or_default();
     let message = format!("{problem}; using an older copy{of}");
-    let hint = "check its address under [manifest] in the configuration";
+    let hint = "check the address under [manifest] in the configuration";
     Some(Finding::new(Severity::Info, Code::ManifestOld, "the version manifest", message).hint(hint))
 }

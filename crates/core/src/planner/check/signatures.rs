@@ -9,7 +9,7 @@ use crate::reference::ImageRef;
 pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithoutSubject> {
     let (why, hint) = match facts.signature_query(image).as_ref().map(|query| facts.signature(query)) {
         None if facts.needs_signature(image) && facts.image(&image.text).answered() => {
-            ("its digest is not known".to_owned(), "choose an image that its registry serves".to_owned())
+            ("its digest is not known".to_owned(), "choose an image that is available in the registry".to_owned())
         }
         Some(Fact::Known { value: Err(why), .. }) => {
             (why.clone(), "sign this digest with `cosign sign`, or correct `[[trust]]` in the configuration".to_owned())
@@ -26,16 +26,19 @@ pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     if !case.facts.needs_signature(case.image) {
         return case.each(|_| {
             let parent = case.facts.trust.iter().find_map(|rule| rule.lacking_star(case.image))?;
-            let message =
-                format!("its signature is not checked: the trust rule for `{parent}` covers nothing below that");
+            let message = format!(
+                "the signature is not checked: the trust rule for `{parent}` does not cover repositories below it"
+            );
             let hint = format!("write `{parent}/*` in `[[trust]]`");
             Some(FindingWithoutSubject::new(Severity::Info, Code::NotChecked, message, hint))
         });
     }
     case.each(|service| {
         if case.image.digest.is_none() && doc.rules_for(case.group, service).floating == Some(true) {
-            let message =
-                format!("image \"{}\" is kept floating, so a node may pull one that is not signed", case.image.text);
+            let message = format!(
+                "image \"{}\" is not pinned to a digest, so a node may pull an unsigned build",
+                case.image.text
+            );
             let hint = "remove `floating = true`";
             return Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint));
         }

@@ -25,7 +25,7 @@ pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> O
         &group.name,
         alike.map(|(other, _)| other.name.as_str()).filter(|name| is_misspelt(&group.name, name)),
     )?;
-    let message = format!("there is no such stack, and `{meant}` has services of this file");
+    let message = format!("there is no such stack, but `{meant}` has services from this file");
     let hint = format!("did you mean `{meant}`? For a first deploy, add `--allow {}`", Code::SimilarStack);
     Some(Finding::new(Severity::Error, Code::SimilarStack, group.to_string(), message).hint(hint))
 }

@@ -45,12 +45,12 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service:
     let message = if needs {
         format!("on PostgreSQL {new}, Spock replicates only if `output_plugin_libraries` lists `spock_output`")
     } else {
-        format!("PostgreSQL {new} does not start if `output_plugin_libraries` is set, as Spock needs it on {running}")
+        format!("PostgreSQL {new} does not start if `output_plugin_libraries` is set, which Spock needs on {running}")
     };
     let hint: Hint = if !is_postgres(service) {
         "edit that setting together with the image".into()
     } else if managed.is_some_and(|managed| !managed.allows_spock_plugin()) {
-        "update the control plane to 0.10.1 or later first, and make this change through it".into()
+        "update the control plane to 0.10.1 or later first, and make this change through the control plane".into()
     } else if input.kind == PlanKind::Pin {
         Flag::ViaControlPlane + " lets the control plane change the setting with the version"
     } else {

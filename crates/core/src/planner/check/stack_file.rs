@@ -54,16 +54,16 @@ pub fn images(stack: &str, files: &[NamedText], variables: &Variables) -> Result
         }
     }
     if let Some(first) = files.first().filter(|_| named.is_empty()) {
-        return Err(format!("{}: its `services` names no service", first.name));
+        return Err(format!("{}: `services` lists no service", first.name));
     }
 
     let mut all = Vec::new();
     for (service, (name, line, text)) in named {
         let text = text.ok_or_else(|| {
-            format!("{name}: line {line}: service `{service}` has no image, so `docker stack deploy` would stop at it")
+            format!("{name}: line {line}: service `{service}` has no image, so `docker stack deploy` would fail")
         })?;
-        let image =
-            ImageRef::parse(&text).map_err(|why| format!("{name}: line {line}: `{text}` is no image: {why}"))?;
+        let image = ImageRef::parse(&text)
+            .map_err(|why| format!("{name}: line {line}: `{text}` is not a valid image reference: {why}"))?;
         let place = if files.len() > 1 { format!("line {line} of {name}") } else { format!("line {line}") };
         all.push(FileImage { service: format!("{stack}_{service}"), image, place });
     }
@@ -103,7 +103,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             Some((ours, theirs)) => *ours == theirs,
             None => is_equivalent(image.without_digest(), without_digest(other)),
         };
-        let write = format!("{} writes", Command::WriteStackFile(group.name.clone()));
+        let write = Command::WriteStackFile(group.name.clone());
         let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
         let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
         // A pin of the file's own tag holds back no build of it.
@@ -113,7 +113,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             && (rollback.image.is_none() || !rollback.edits.is_empty())
             && is_it(rollback.image.unwrap_or(service.image()))
         {
-            let message = format!("{}, and the file may bring that back", rollback.describe());
+            let message = format!("{}, and the file may repeat that update", rollback.describe());
             found.push(
                 about(Severity::Warning, Code::BringsBack, message).hint("make sure that the file fixes what failed"),
             );
@@ -125,18 +125,22 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             let has = if is_same_tag { has } else { format!("{place} has {}", image.short(true)) };
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
             found.push(finding.hint(if lasting.contains_key(&service.id) {
-                format!("name a build that works; {write} what was restored")
+                format!("use a working build; {write} writes the restored image to the file")
             } else {
-                format!("name a build that works; the service has {} now", apart(service.image(), &image.text).0)
+                format!("use a working build; the service now has {}", apart(service.image(), &image.text).0)
             }));
         } else if let Some(pin) = pinned
             && is_named(pin, service.image())
             && !is_it(pin)
             && !supersedes(image, service, facts)
         {
-            let finding = about(Severity::Error, Code::UndoesPin, format!("{has}, and the pin is {}", image_at(pin)));
+            let finding = about(
+                Severity::Error,
+                Code::UndoesPin,
+                format!("{has}, but the service is pinned to {}", image_at(pin)),
+            );
             found.push(finding.hint(format!(
-                "{write} the pin; {} clears it, and restarts nothing",
+                "{write} writes the pin to the file; {} clears the pin without a restart",
                 Command::Apply(name.clone(), vec![Flag::Unpin])
             )));
         }

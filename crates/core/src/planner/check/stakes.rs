@@ -41,7 +41,7 @@ pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> 
     let exposure = Exposure::of(world, service);
     if let Some(loss) = exposure.data_loss(None) {
         let message = data_ends(service, &loss).message;
-        let hint = format!("{}, or label it `{DATA_LABEL}={DISPOSABLE}`", missing_mount(&loss));
+        let hint = format!("{}, or label the service `{DATA_LABEL}={DISPOSABLE}`", missing_mount(&loss));
         return Some(about(service, Severity::Info, Code::DataEnds, message).hint(hint));
     }
     let is_database = Database::of(service).is_some_and(|database| database.serves_data());
@@ -50,8 +50,9 @@ pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> 
         return None;
     }
     let data = clean(&exposure.local_data().join(", "));
-    let message = format!("it writes to {data}, which stays on its first node; it may restart on {}", named(&choices));
-    let hint = "keep it on one node with a constraint, or label shared storage `pinnace.data=shared`";
+    let message =
+        format!("the data in {data} stays on the first node used, but the service may restart on {}", named(&choices));
+    let hint = "add a placement constraint, or the label `pinnace.data=shared` if the storage is shared";
     Some(about(service, Severity::Info, Code::DataStays, message).hint(hint))
 }
 
@@ -61,14 +62,14 @@ fn named(hosts: &BTreeSet<&str>) -> String {
 
 fn data_ends(service: &Service, loss: &DataLoss) -> Finding {
     let cause = match loss {
-        DataLoss::NoMount => "it seems to be a database without a mount for its data".to_owned(),
-        DataLoss::Uncovered(directory) => format!("no persistent mount covers its data directory {directory}"),
+        DataLoss::NoMount => "the service seems to be a database, but has no mount for its data".to_owned(),
+        DataLoss::Uncovered(directory) => format!("no persistent mount covers the data directory {directory}"),
         DataLoss::UncoveredSetting(name) => format!("no persistent mount covers the data directory that {name} sets"),
         DataLoss::Hidden { volume, mount } => {
-            format!("its image puts an anonymous volume at {volume}, on top of the mount at {mount}")
+            format!("the image puts an anonymous volume at {volume}, on top of the mount at {mount}")
         }
     };
-    let message = clean(&format!("{cause}: the data ends with its task"));
+    let message = clean(&format!("{cause}: the data is lost when the task is replaced"));
     about(service, Severity::Warning, Code::DataEnds, message).service_hint(|name| {
         let label = format!("`docker service update --label-add {DATA_LABEL}={DISPOSABLE} {}`", quoted(name));
         format!("save the data first, and {}; if the data is disposable: {label}", missing_mount(loss))
@@ -94,7 +95,7 @@ pub(crate) fn moved_data_directory(service: &Service, after: &Service) -> Option
 
 fn missing_mount(loss: &DataLoss) -> String {
     match loss {
-        DataLoss::NoMount => "give it a volume".to_owned(),
+        DataLoss::NoMount => "add a volume".to_owned(),
         DataLoss::Uncovered(path) | DataLoss::Hidden { volume: path, .. } => {
             clean(&format!("mount a volume at {path}"))
         }
@@ -154,9 +155,8 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
     if let Some(Move { from, to }) = exposure.move_from_data()
         && exposure.choices() == [from].into()
     {
-        let message = clean(&format!(
-            "it returns to its older data on {from}; what it has written to {data} since stays on {to}"
-        ));
+        let message =
+            clean(&format!("the service returns to its older data on {from}; newer writes to {data} stay on {to}"));
         return Some(
             about(service, Severity::Warning, Code::DataStays, message)
                 .hint("save those newer writes first, if you need them"),
@@ -166,22 +166,25 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
         (_, 0) => return None,
         (0, _) if !exposure.may_roam() => return None,
         (0, _) => {
-            format!("it writes to {data}, and which node has that is not known; it may {verb} on {}", named(&others))
+            format!("the data in {data} is on an unknown node, and the service may {verb} on {}", named(&others))
         }
-        _ => format!("it writes to {data}, which stays on {}; it may {verb} on {}", named(hosts), named(&others)),
+        _ => format!("the data in {data} stays on {}, but the service may {verb} on {}", named(hosts), named(&others)),
     };
     let earlier =
-        exposure.move_from_data().map(|moved| format!("; it ran on {} before, which has the older data", moved.from));
+        exposure.move_from_data().map(|moved| format!("; {} has older data from an earlier task", moved.from));
     let finding = about(service, Severity::Warning, Code::DataStays, message + &clean(&earlier.unwrap_or_default()));
-    let shared = "or label shared storage `pinnace.data=shared`";
+    let shared = "or add the label `pinnace.data=shared` if the storage is shared";
     Some(match (hosts.first(), &service.mode) {
         (Some(host), ServiceMode::Replicated(0 | 1)) if hosts.len() == 1 && exposure.choices().contains(host) => {
             let rule = Flag::ConstraintAdd(format!("node.hostname=={host}"));
             finding.service_hint(|name| {
-                format!("keep it there: {}; {shared}", Command::Set(name.to_owned(), vec![rule.clone()]))
+                format!(
+                    "keep the service on that node: {}; {shared}",
+                    Command::Set(name.to_owned(), vec![rule.clone()])
+                )
             })
         }
-        _ => finding.hint(format!("keep it on its node with a constraint, {shared}")),
+        _ => finding.hint(format!("add a placement constraint, {shared}")),
     })
 }
 
@@ -239,14 +242,17 @@ fn left_data(
             Some(finding)
         }
         How::Drain { moves } => {
-            let message = format!("it writes to {data}: that stays on {}", clean(&draft.steps[one.at].name));
-            let hint = "make sure that it is shared storage, or that the service can do without it elsewhere";
+            let message =
+                format!("the task moves, but the data in {data} stays on {}", clean(&draft.steps[one.at].name));
+            let hint = "make sure that the storage is shared, or that the service can run without this data";
             moves.then(|| about(one.service, Severity::Warning, Code::DataStays, message).hint(hint))
         }
         How::Stop | How::Shrink => {
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty() && before.may_roam())?;
-            let message =
-                format!("it writes to {data}, which stays on {}; a later start may choose another node", named(&hosts));
+            let message = format!(
+                "the data in {data} stays on {}, but the service may later start on another node",
+                named(&hosts)
+            );
             Some(about(one.service, Severity::Info, Code::DataStays, message))
         }
         // A service that was made without replicas, and never edited, has no data yet.
@@ -293,13 +299,12 @@ fn unguarded_primary(
     if followers.is_empty() || is_told {
         return None;
     }
-    let message =
-        "it is the primary, and nothing hands that role over: writes stop until it is back or a replica takes over";
+    let message = "the primary stops without a switchover: writes stop until it is back or a replica takes over";
     // An instance of pgEdge fails over by itself.
     if is_postgres(one.service) || input.is_rollback() {
         return Some(about(one.service, Severity::Info, Code::WritesStop, message));
     }
-    let hint = format!("switch over first, or give it the label `{STEP_DOWN_LABEL}`");
+    let hint = format!("switch over first, or give the service the label `{STEP_DOWN_LABEL}`");
     Some(about(one.service, Severity::Warning, Code::WritesStop, message).hint(hint))
 }
 
@@ -327,17 +332,17 @@ fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_
         return None;
     }
     let (code, cluster, harm) = match voters.ballot {
-        Ballot::Etcd => (Code::EtcdMajority, "etcd", "Patroni demotes a primary without it"),
-        Ballot::Sentinel => (Code::MajorityLost, "Sentinel", "no failover is possible without it"),
-        Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "it accepts no writes without one"),
+        Ballot::Etcd => (Code::EtcdMajority, "etcd cluster", "Patroni would demote its primary"),
+        Ballot::Sentinel => (Code::MajorityLost, "Sentinel group", "no failover would be possible"),
+        Ballot::ReplicaSet(_) => (Code::MajorityLost, "replica set", "writes would stop"),
     };
     let mut names: Vec<&str> = voters.services.iter().map(|service| service.name.as_str()).collect();
     names.sort_unstable();
-    let message = format!("{least} of {} members of this {cluster} would run: no majority, and {harm}", voters.members);
+    let message = format!("{least} of {} members of this {cluster} would run: no majority, so {harm}", voters.members);
     let hint = if least == 0 && voters.running == voters.members {
-        "make sure that nothing needs it meanwhile"
+        "make sure that nothing needs the cluster in the meantime"
     } else {
-        "bring its other members back first, or stop fewer of them"
+        "start the other members first, or stop fewer of them"
     };
     Some(Finding::new(Severity::Warning, code, join_names(&names, NAMED + 1), message).hint(hint))
 }

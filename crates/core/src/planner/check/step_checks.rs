@@ -131,9 +131,11 @@ fn circumstances(
     // A deploy waits for the run instead.
     if step.is_job() && input.proposal.is_none() && input.world.timeline(service).job_state() == JobState::Running {
         found.retain(|finding| !finding.is(Code::WillRunAgain));
-        let message = "the job is running: the change stops it halfway, and runs it again";
+        let message = "the job is running: this change interrupts it, and runs it again";
         let finding = about(service, Severity::Warning, Code::WillRunAgain, message);
-        found.push(finding.service_hint(|name| "let it end first: " + Command::Wait(name.to_owned(), Vec::new())));
+        found.push(
+            finding.service_hint(|name| "let the job finish first: " + Command::Wait(name.to_owned(), Vec::new())),
+        );
     }
     if restarts {
         found.extend(database_order::check(service, starts_first, input.world));
@@ -147,7 +149,7 @@ fn circumstances(
             format!("first run `docker service update --update-order stop-first {}`", quoted(&service.name)).into();
     }
     if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
-        let message = "correct these settings in your stack file too, or its next deploy may undo this";
+        let message = "correct these settings in your stack file too, or the next deploy may undo this change";
         found.push(input.finding(Severity::Info, Code::WillBeOverwritten, message));
     }
     found
@@ -183,7 +185,7 @@ fn overwritten(
     };
     let when = match &managed.unreachable[..] {
         [] => "afterwards, ".to_owned(),
-        hosts => format!("once its server on {} is back, ", join_names(hosts, NAMED)),
+        hosts => format!("once the control plane on {} is back, ", join_names(hosts, NAMED)),
     };
     let hint = match input.goal {
         Goal::Pins { .. } => Flag::ViaControlPlane + " makes the change permanent",

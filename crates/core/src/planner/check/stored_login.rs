@@ -49,19 +49,19 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
     let age = match last_sent(input, service) {
         Some((_, at)) if Some(at) > failed.created => return None,
         Some((change, at)) => {
-            format!("pinnace last sent some on {} {} UTC, with change {change}", at.date(0), &at.clock(0)[..5])
+            format!("pinnace last sent credentials on {} {} UTC, with change {change}", at.date(0), &at.clock(0)[..5])
         }
-        None => "the journal does not say how old they are: no change in it sent any".to_owned(),
+        None => "the journal has no record of when credentials were last sent".to_owned(),
     };
     let message = format!(
-        "its stored credentials for {host} seem to be refused: a node could not pull {}, which your login can pull; {age}",
+        "{host} seems to refuse the service's stored credentials: a node could not pull {}, but you can; {age}",
         image.short(true)
     );
     let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
     let finding = about(service, severity, Code::StoredLogin, message);
     let flag =
         if input.deploys_file() && !input.restores_release() { Flag::RegistryAuth } else { Flag::SendCredentials };
-    Some(finding.hint("use " + flag + ", so that yours replace them"))
+    Some(finding.hint("use " + flag + " to replace them with your credentials"))
 }
 
 /// Returns the newest change whose credentials stayed in a service, and when it began.

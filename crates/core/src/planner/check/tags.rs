@@ -15,13 +15,13 @@ pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
     if image.tag.is_some() || image.digest.is_some() || image.is_id() {
         return None;
     }
-    let message = format!("image \"{}\" names neither a tag nor a digest", image.text);
+    let message = format!("image \"{}\" has neither a tag nor a digest", image.text);
     let running = case.services.iter().filter_map(|service| ImageRef::parse(service.image()).ok());
     let running = running.filter(|running| running.same_repository(image)).find_map(|running| running.tag);
     let hint = match running {
         _ if is_hex(&image.text) && image.text.len() < DIGITS => format!("write at least {DIGITS} digits of a commit"),
-        Some(tag) => format!("add a tag; `{tag}` runs now. Without one, each node would pull `latest`"),
-        None => "add a tag; without one, each node would pull whatever `latest` names then".to_owned(),
+        Some(tag) => format!("add a tag (the service now runs `{tag}`); without one, each node would pull `latest`"),
+        None => "add a tag; without one, each node would pull `latest`".to_owned(),
     };
     Some(case.all(Severity::Error, Code::NoTag, message).hint(hint))
 }
@@ -36,8 +36,8 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         if case.image.digest.is_some() || doc.rules_for(case.group, service).floating != Some(true) {
             return None;
         }
-        let message = format!("`{tag}` {why}, and the pin keeps it floating");
-        let hint = "remove `floating = true`: the plan then fixes the digest";
+        let message = format!("`{tag}` {why}, and the pin does not lock it to a digest");
+        let hint = "remove `floating = true` to pin the digest";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint))
     }));
     found.extend(case.each(|service| tag_moved(case, service)));
@@ -54,8 +54,8 @@ pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let (index, part) = (now.digest.short(), digest.short());
     if now.children.contains(digest) {
         let platform = case.fact().and_then(|fact| fact.platforms.as_ref()?.first().map(ToString::to_string));
-        let platform = platform.unwrap_or_else(|| "one platform's".to_owned());
-        let message = format!("@{part} is the {platform} part of `{tag}`, not the whole image");
+        let platform = platform.unwrap_or_else(|| "single-platform".to_owned());
+        let message = format!("@{part} is only the {platform} image of `{tag}`, not the multi-platform index");
         let hint = format!("pin the index, which has all platforms of the image: {}", case.image.pinned(&now.digest));
         return Some(case.all(Severity::Warning, Code::ChildManifest, message).hint(hint));
     }
@@ -63,9 +63,9 @@ pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     // mistake.
     let is_expected = constancy(tag).floats() || (case.ran_here() && !changes_only_tag(case));
     let severity = if is_expected { Severity::Info } else { Severity::Warning };
-    let message = format!("`{tag}` names @{index} now; the pinned @{part} will run");
+    let message = format!("`{tag}` now points to @{index}, but the pinned digest @{part} will run");
     let hint = format!(
-        "the engine ignores the tag; to run what it names now, write {} without a digest",
+        "Docker ignores the tag; to run the tag's current build, write {} without a digest",
         case.image.without_digest()
     );
     Some(case.all(severity, Code::TagDigest, message).hint(hint))
@@ -90,9 +90,13 @@ pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option
     let running =
         ImageRef::parse(service.image()).ok().filter(|running| running.without_digest() == case.image.text)?;
     let now = moved_to(&running, case.facts)?.short();
-    let message = format!("`{}` names @{now} now; @{} runs", running.tag.as_ref()?, running.digest.as_ref()?.short());
+    let message = format!(
+        "`{}` now points to @{now}; the service runs @{}",
+        running.tag.as_ref()?,
+        running.digest.as_ref()?.short()
+    );
     let changes_data = data_step::behind_moved_tag(case, service).is_some();
-    let hint = if changes_data { "" } else { "pin the tag to run what it names now; nothing changes automatically" };
+    let hint = if changes_data { "" } else { "pin the tag to run the new build; nothing changes automatically" };
     Some(FindingWithoutSubject::new(Severity::Info, Code::TagMoved, message, hint))
 }
 
@@ -108,9 +112,9 @@ pub fn gone(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWith
         // An image without a digest may never have been pushed.
         LookupError::NotFound if up && running.digest.is_some() => format!("{} no longer has it", running.host),
         LookupError::NotFound => format!("{} does not have it", running.host),
-        _ => format!("cannot be pulled: {}", why.sentence(&running.host, "such image")),
+        _ => format!("it cannot be pulled: {}", why.sentence(&running.host, "such image")),
     };
-    let message = format!("{what} {}, but {lack}", if up { "runs" } else { "should run" });
-    let hint = "it restarts only on nodes that have it cached: push it again, or change to an image that exists";
+    let message = format!("the service {} {what}, but {lack}", if up { "runs" } else { "should run" });
+    let hint = "only nodes with a cached copy can start tasks: push the image again, or use another one";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DigestGone, message, hint))
 }

@@ -112,15 +112,14 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
         return None;
     }
     let ran = evidence(case.world, service, &before.text).ran_healthy() && !case.world.errs_since_deploy(&service.id);
-    let known = if ran { "which ran healthy here" } else { "which this service had" };
+    let known = if ran { "which ran healthy here" } else { "which this service had before" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
     let message = format!("{new} is older than {old}, {known}");
     if case.ran_in(service) || was_scheduled_with(case, service, &resolved) {
         return Some(FindingWithoutSubject::new(Severity::Info, Code::Downgrade, message, ""));
     }
-    let hint =
-        "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge";
+    let hint = "the older version may not read data that the newer one wrote; keep the newer one, or acknowledge";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
@@ -153,10 +152,10 @@ fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithou
     }
     // An image on Alpine says so in its tag.
     let is_alpine = [&old, &new].into_iter().flatten().any(|base| base.to_string() == "alpine");
-    let unnamed = if is_alpine { "another base" } else { "a base that is not named" };
+    let unnamed = if is_alpine { "another base" } else { "an unknown base" };
     let [old, new] = [old, new].map(|base| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string()));
     let message =
-        format!("from {old} to {new}: the C library may sort text differently, and indexes on text may be corrupt");
+        format!("the image changes from {old} to {new}: text may sort differently, which can corrupt indexes");
     let hint = "choose a tag on the same base, or plan to reindex";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::FamilyChange, message, hint))
 }
@@ -202,15 +201,15 @@ fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Servi
         return Some(equals(entry, case, doc, service));
     }
     if is_mirrored(&of_entry, case) {
-        let message = format!("it is the manifest image for {}, served by {}", entry.label(), case.image.host);
-        let hint = format!("nothing to do; `image = \"manifest\"` would take it from {}", of_entry.host);
+        let message = format!("this is the manifest image for {}, served by {}", entry.label(), case.image.host);
+        let hint = format!("nothing to do; `image = \"manifest\"` would pull it from {}", of_entry.host);
         return Some(FindingWithoutSubject::new(Severity::Info, Code::EqualsManifest, message, hint));
     }
     if let Some(said) = newer_build(entry, case.image) {
         return Some(said);
     }
     let theirs = if of_entry.same_repository(case.image) { of_entry.tag_or_latest() } else { &entry.image };
-    let message = format!("not the manifest image for {}, which is {theirs}", entry.label());
+    let message = format!("the version manifest lists another image for {}: {theirs}", entry.label());
     let hint = "nothing to do if this is intended";
     Some(FindingWithoutSubject::new(Severity::Info, Code::DiffersFromManifest, message, hint))
 }
@@ -228,7 +227,8 @@ fn is_mirrored(of_entry: &ImageRef, case: &ImageCheckInput<'_>) -> bool {
 }
 
 fn equals(entry: &VersionEntry, case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> FindingWithoutSubject {
-    let message = format!("it is the manifest image for {}; this pin keeps it fixed", entry.label());
+    let message =
+        format!("this is the manifest image for {}; the pin keeps it even if the manifest changes", entry.label());
     // Without a version in the document, the manifest is asked for the one that runs: that would drop an upgrade.
     let followed = image_of_manifest(doc, service, case.world, case.facts);
     let is_same = followed.is_some_and(|image| image == entry.image);
@@ -260,11 +260,11 @@ pub(super) fn newer_version(case: &ImageCheckInput<'_>, service: &Service) -> Op
     let is_listed = tags.map(|tags| tags.names.iter().any(|name| Some(name) == published.tag.as_ref()));
     let hint = match is_listed {
         Some(false) if !tags.is_some_and(|tags| tags.cut) => {
-            format!("pin it once {} has it: it has no such tag yet", image.repository())
+            format!("pin it once the tag is available: {} does not have it yet", image.repository())
         }
         // The vendor's manifest says nothing about a mirror.
         None | Some(false) if !published.same_repository(image) => {
-            format!("pin it once {} has it: that is not known", image.repository())
+            format!("check that {} has the tag, then pin it", image.repository())
         }
         _ => "pin it when convenient".to_owned(),
     };

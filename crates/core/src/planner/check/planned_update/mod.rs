@@ -86,7 +86,7 @@ pub fn unplaceable(
         [] => placement_remedy(service, present, &impossible),
         fitting => {
             let fitting = fitting.iter().map(|fitting| format!("`{fitting}`")).collect::<Vec<_>>().join(", ");
-            format!("the engine compares the text that a node reports: write {fitting}")
+            format!("Docker compares constraints with the exact text that a node reports: write {fitting}")
         }
     };
     Some(FindingWithoutSubject::new(Severity::Error, Code::NoNodeFits, format!("no node satisfies {named}"), hint))
@@ -153,12 +153,12 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", ""),
         UpdateState::Updating | UpdateState::RollbackStarted => {
-            ("is running", "continue to replace every task that differs from this plan, or wait for it to end")
+            ("is running", "wait for the rollout to end, or continue: every task that differs is then replaced")
         }
         UpdateState::Paused | UpdateState::RollbackPaused => ("is paused", ""),
         _ => return None,
     };
-    let message = format!("the rollout of its last update {what}; this plan replaces it");
+    let message = format!("the service's last rollout {what}; this plan replaces it");
     let severity = if back { Severity::Info } else { Severity::Warning };
     Some(FindingWithoutSubject::new(severity, Code::RolloutActive, message, hint))
 }
@@ -168,15 +168,15 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
         return None;
     }
     let message = if service.mode.is_job() {
-        "it is a job: the change runs it again from the start"
+        "the service is a job: this change runs it again from the start"
     } else if service.restart == RestartCondition::None {
-        "it never restarts: the change runs it again"
+        "the service has restart condition `none`: this change runs it again"
     } else if Timeline::of_tasks(service, tasks).has_finished() {
-        "it has completed: the change runs it again"
+        "the service has completed: this change runs it again"
     } else {
         return None;
     };
-    let hint = "leave it out if running it twice does harm";
+    let hint = "leave the service out if it is not safe to run twice";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::WillRunAgain, message, hint))
 }
 
@@ -188,9 +188,8 @@ fn exits(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
     if !crashes.is_without_failure() || crashes.count < 2 {
         return None;
     }
-    let message =
-        "its tasks end with exit code 0 again and again: if the new ones do too, the change counts them as failed";
-    let hint = "if that is how the service works, apply with `--on-failure continue`: it then keeps the new tasks";
+    let message = "the tasks keep exiting with code 0: if the new tasks do too, they count as failed";
+    let hint = "if these exits are normal, add `--on-failure continue` to keep the new tasks";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::KeepsExiting, message, hint))
 }
 
@@ -198,9 +197,9 @@ fn policy(service: &Service) -> Option<&'static str> {
     if matches!(service.mode, ServiceMode::Replicated(0 | 1)) {
         None
     } else if service.policy.parallelism == 0 {
-        Some("its update policy replaces all tasks at once (parallelism 0)")
+        Some("the update policy replaces all tasks at once (parallelism 0)")
     } else if service.policy.on_failure == FailureAction::Continue {
-        Some("its update policy continues after failures: all tasks can be lost (failure action continue)")
+        Some("the update policy continues after failures: all tasks could go down (failure action continue)")
     } else {
         None
     }
@@ -217,10 +216,12 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     }
     let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
     Some(match group.kind {
-        GroupKind::Database => info("the pgEdge control plane may bring back its spec's image at its next update")
-            .hint(Hint::permanent_fix(&group.name) + " the `orchestrator_opts.swarm.image` for its spec"),
-        GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
-            .hint(Command::WriteStackFile(group.name.clone()) + " updates that file"),
+        GroupKind::Database => {
+            info("the pgEdge control plane's next update may restore the image in the database spec")
+                .hint(Hint::permanent_fix(&group.name) + " the `orchestrator_opts.swarm.image` for the database spec")
+        }
+        GroupKind::Stack => info("the next `docker stack deploy` may restore the stack file's image")
+            .hint(Command::WriteStackFile(group.name.clone()) + " updates the file"),
         GroupKind::Service | GroupKind::Nodes => return None,
     })
 }

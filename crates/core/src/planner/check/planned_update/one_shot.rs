@@ -45,7 +45,7 @@ pub(super) fn rolls_back(service: &Service, tasks: &[Task]) -> Option<FindingWit
         return None;
     }
     let message = format!(
-        "if it ends within {}, even with exit code 0, Docker rolls this change back and runs the old spec again",
+        "if the task exits within {}, even with code 0, Docker rolls back and runs the old spec again",
         span(monitor_time(&service.policy))
     );
     let hint = format!("first run `docker service update -d --update-failure-action pause {}`", quoted(&service.name));
