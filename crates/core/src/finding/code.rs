@@ -841,7 +841,7 @@ codes! {
         "Docker's `/distribution` gives only digest and platforms";
     StoredLogin = "stored-login", "warning; info in a rollback":
         "The registry seems to refuse the service's stored credentials. The latest pull of a private image \
-         failed, although your own credentials can pull that image. Stored credentials are not renewed when they expire.";
+         failed, although your own credentials can pull that image. Docker does not renew expired credentials.";
         "ghcr.io seems to refuse the service's stored credentials: a node could not pull api:2.9, but you can";
         "Add `--send-credentials`, or choose `use my login` in the console's plan. To keep the stored credentials \
          without this warning, add `--keep-credentials`.";
