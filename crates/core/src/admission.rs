@@ -98,19 +98,19 @@ pub struct Consent {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Need {
     /// A mistake in the configuration leaves its guards in doubt.
-    #[error("read-only: line {} of the configuration has a mistake", .0.line)]
+    #[error("read-only, because of an error in line {} of the configuration", .0.line)]
     Locked(ConfigWarning),
     /// Nothing may be written to the cluster.
-    #[error("this cluster is read-only here")]
+    #[error("this cluster is set to read-only")]
     ReadOnly,
     /// The plan waits for facts.
     #[error("the plan is still incomplete")]
     Incomplete,
     /// The plan may be stale, and the facts that tell are being looked up.
-    #[error("something changed, and the plan is being checked")]
+    #[error("something changed, so the plan is being checked again")]
     Checking,
     /// The plan is stale; the text says what changed.
-    #[error("stale: {0}; plan again first")]
+    #[error("the plan is stale: {0}; plan again first")]
     Stale(String),
     /// The cluster of this name is protected, and the operator has not given its name.
     #[error("cluster {0} is protected")]
@@ -145,7 +145,7 @@ pub enum Need {
     #[error("acknowledge {0} {noun} first", noun = plural(*.0, "warning"))]
     Warnings(usize),
     /// A rollback would start an older server on data that a newer one has written. It is acknowledged like a warning.
-    #[error("the newer server of {service} has run, and {older} may not read its data")]
+    #[error("the newer version of {service} has already run, and {older} may not be able to read its data")]
     DataChanged {
         /// The name of the service.
         service: String,
@@ -327,7 +327,7 @@ mod tests {
         let draft = &PlanDraft { plan: plan(&["new", "blocked"]), wants: [].into() };
         let request = Request::Apply { draft, freshness: &Freshness::Stale("db is gone".into()) };
         let expected = [
-            "stale: db is gone; plan again first",
+            "the plan is stale: db is gone; plan again first",
             "cluster prod is protected",
             "cluster prod is protected, and a change needs a reason",
             "errors block 1 step of 2",

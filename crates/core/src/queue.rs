@@ -137,7 +137,7 @@ impl Queue {
         if stops && entry.fate == Fate::Waits {
             return self.stop(why);
         }
-        let rest = format!("the change of {} did not start: {why}", entry.group);
+        let rest = format!("the change to {} did not start: {why}", entry.group);
         entry.fate = Fate::NotStarted(why);
         if stops {
             self.stop(rest);
@@ -155,13 +155,13 @@ impl Queue {
         let fate = match (outcome.verdict, failed) {
             (Verdict::Done, _) => Fate::Ended(Verdict::Done, String::new()),
             (Verdict::Undone, None) if progress.steps.iter().all(|step| step.state == StepState::Untouched) => {
-                Fate::NotStarted("it was called off".to_owned())
+                Fate::NotStarted("the change was cancelled".to_owned())
             }
             (Verdict::Failed, Some((_, own, failure))) if own.is_refused => {
                 Fate::NotStarted(failure.why.trim_start_matches("not started: ").to_owned())
             }
             (Verdict::Failed, Some((step, _, failure))) if let Some(change) = step.difference() => {
-                Fate::Ended(Verdict::Failed, format!("back on {}: {}", change.from, failure.why))
+                Fate::Ended(Verdict::Failed, format!("rolled back to {}: {}", change.from, failure.why))
             }
             (verdict, Some((.., failure))) if ended.returned().is_none() => {
                 Fate::Ended(verdict, format!("{}: {}", outcome.headline, failure.why))
@@ -171,11 +171,11 @@ impl Queue {
         let bad_image =
             failed.filter(|(_, own, _)| !own.is_refused).and_then(|(step, ..)| Some(step.image()?.to.image.clone()));
         let stop = match state {
-            _ if plan.refresh => (!progress.not_back.is_empty()).then(|| format!("{name} could not go back")),
+            _ if plan.refresh => (!progress.not_back.is_empty()).then(|| format!("{name} could not be rolled back")),
             _ if entry.undoes_refresh => None,
             Some(ChangeState::Done) => None,
-            Some(state) => Some(format!("the change of {name} ended: {}", state.label())),
-            None => Some(format!("the change of {name} is unfinished")),
+            Some(state) => Some(format!("the change to {name} ended: {}", state.label())),
+            None => Some(format!("the change to {name} is unfinished")),
         };
 
         self.entries[at].fate = fate;

@@ -62,10 +62,10 @@ impl ServiceEffect {
     /// Says what to do about a new error, if undoing the deploy would not end it or would bring back another error.
     pub fn instead_of_undo(&self, service: &str) -> Option<Hint> {
         if let Some(job) = self.new_error.as_ref().and_then(|error| error.job.clone()) {
-            return Some(Command::Logs(job) + " shows what the job did, which a rollback does not undo");
+            return Some(Command::Logs(job) + " shows what the job did; a rollback does not undo it");
         }
         let choose =
-            Command::Why(service.to_owned()) + " says what to go back to; the revision before logged errors too";
+            Command::Why(service.to_owned()) + " suggests a rollback target; the previous revision logged errors too";
         self.follows_errors.then_some(choose)
     }
 
@@ -114,10 +114,10 @@ impl NewError {
             None => format!("logged this error {count} times"),
         };
         match &self.job {
-            Some(job) => format!("since the job {job} ran, its tasks have {what}: {text}"),
-            None if !self.is_of_new_tasks => format!("since this change, it has {what}: {text}"),
-            None if self.is_compared => format!("its new tasks {what}, and the old ones did not: {text}"),
-            None => format!("its new tasks {what}: {text}"),
+            Some(job) => format!("since the job {job} ran, the service's tasks have {what}: {text}"),
+            None if !self.is_of_new_tasks => format!("since this change, the service has {what}: {text}"),
+            None if self.is_compared => format!("the new tasks {what}, and the old ones did not: {text}"),
+            None => format!("the new tasks {what}: {text}"),
         }
     }
 }

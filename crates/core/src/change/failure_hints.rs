@@ -14,14 +14,14 @@ pub(super) fn for_pending(error: &str, service: &str) -> Option<Hint> {
     const KNOWN: [(&str, &str); 7] = [
         ("scheduling constraints not satisfied", "activate or label a node, or remove the constraint"),
         ("not available for new tasks", "activate a node"),
-        ("insufficient resources", "free CPU or memory on its nodes, or lower its reservations"),
-        ("unsupported platform", "pin an image that is built for its nodes' platform"),
-        ("host-mode port already in use", "another service, or its own old task, has the port"),
-        ("max replicas per node", "add a node, or raise the service's maximum of tasks per node"),
-        ("missing plugin", "install the volume or network driver that it uses on its nodes"),
+        ("insufficient resources", "free CPU or memory on the nodes, or lower the service's reservations"),
+        ("unsupported platform", "use an image that is built for the nodes' platform"),
+        ("host-mode port already in use", "the port is used by another service, or by this service's old task"),
+        ("max replicas per node", "add a node, or raise the service's `max_replicas_per_node`"),
+        ("missing plugin", "install the service's volume or network driver on the nodes"),
     ];
     let (_, advice) = KNOWN.iter().find(|(words, _)| error.contains(words))?;
-    Some(Hint::from(advice) + "; " + Command::WhyPending(service.to_owned()) + " shows what each node lacks")
+    Some(Hint::from(advice) + "; " + Command::WhyPending(service.to_owned()) + " shows why each node was ruled out")
 }
 
 pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
@@ -30,29 +30,33 @@ pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
 pub fn for_failure(error: &str, service: &str) -> Hint {
     let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
     let advice = match Reason::of(error) {
-        Reason::StartCancelled => "apply it again: the engine aborted a task's start, and the image is not to blame",
-        Reason::NoAddress => "run fewer tasks in its networks, or move it to one with a larger subnet",
-        Reason::Unhealthy => "its health check fails: check the service's logs",
+        Reason::StartCancelled => "try again: Docker aborted the start of a task, which is not a fault of the image",
+        Reason::NoAddress => "run fewer tasks in the service's networks, or move it to a network with a larger subnet",
+        Reason::Unhealthy => {
+            "the health check fails: check its command, and whether the service needs a longer `start_period`"
+        }
         Reason::Exited if exit_code(error) == Some(137) => {
-            "it was killed, possibly out of memory: check its logs and its memory limit"
+            "the task was killed, possibly for lack of memory: check the service's memory limit"
         }
         Reason::Exited => READ_THE_LOGS,
-        Reason::MissingBindSource => "create that folder on the node, or run the service where it exists",
+        Reason::MissingBindSource => "create that directory on the node, or run the service on a node that has it",
         Reason::MissingSecret => "give the service a secret or config that exists",
         Reason::UnknownUser => "set a user that exists in the image",
         Reason::Evicted => "check the node's labels and availability",
         Reason::Pull => {
-            return "the node could not get the image: "
+            return "the node could not pull the image: "
                 + Command::Check(service.to_owned())
-                + " gives the likely reason";
+                + " shows the likely reason";
         }
-        Reason::NotStarted => "the image lacks what the service's command needs: look at its entry point",
+        Reason::NotStarted => "the service's command cannot start in this image: check the command and the entrypoint",
         Reason::PortTaken => "free that port on the node, or publish another one",
-        Reason::Volume => "check the volume's options, and that the node reaches its server",
-        Reason::LogDriver => "check the log driver's options, and that the node reaches its server",
-        Reason::Network => "the node could not connect the task to its network: look at the log of that node's engine",
+        Reason::Volume => "check the volume's options, and that the node can reach the storage server",
+        Reason::LogDriver => "check the log driver's options, and that the node can reach the log server",
+        Reason::Network => {
+            "the node could not connect the task to its network: check the Docker daemon's log on that node"
+        }
         Reason::DiskFull => "free disk space on the node",
-        Reason::ContainerLost | Reason::Other => "look at the service's tasks and logs",
+        Reason::ContainerLost | Reason::Other => "check the service's tasks and logs",
     };
     advice.into()
 }

@@ -444,16 +444,16 @@ impl Progress {
                 let why = match step.failure.take() {
                     Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
                         if first == *why {
-                            format!("{first}, also with what it had before this change")
+                            format!("{first}, and again with the spec from before this change")
                         } else {
-                            format!("{first}; with what it had before this change: {why}")
+                            format!("{first}; with the spec from before this change: {why}")
                         }
                     }
                     Some(Problem { why: first, .. }) if step.has_returned() => {
                         format!("{first}; back on the new version: {why}")
                     }
                     None if step.marks.contains(&StepMark::StayedUp) => {
-                        format!("{why}, with what it had before this change")
+                        format!("{why}, with the spec from before this change")
                     }
                     _ => why.clone(),
                 };

@@ -52,7 +52,7 @@ impl Question {
             Self::Stopped => "the change is stopped".to_owned(),
             Self::StepPause => "continue with the next step?".to_owned(),
             Self::Held { unit } => format!("{} is held: update the rest, or roll the canary back", name(unit)),
-            Self::Stuck { unit } => format!("{} neither fails nor progresses", name(unit)),
+            Self::Stuck { unit } => format!("{} is making no progress", name(unit)),
         }
     }
 

@@ -136,7 +136,7 @@ impl Wait {
 
     /// Returns what helps if the wait does not end.
     pub fn hint(&self, service: &str) -> Hint {
-        const OTHERWISE: &str = "check the service's tasks and the logs of the node's engine";
+        const OTHERWISE: &str = "check the service's tasks, and the Docker daemon's log on the node";
         let advice = match self {
             Self::Scheduler(error)
             | Self::Moved { successor: Successor::Fails { error, .. } | Successor::Unplaced { error }, .. } => {
@@ -144,12 +144,14 @@ impl Wait {
             }
             Self::Tasks { next: Some(NextTask::In { state, .. }), .. } => match state {
                 TaskState::New => {
-                    return "one of its networks likely has no free address: "
+                    return "one of the service's networks likely has no free address: "
                         + Command::WhyPending(service.to_owned())
-                        + " names them";
+                        + " lists the networks";
                 }
-                TaskState::Preparing => "check that node's connection to the registry: speed and name resolution",
-                TaskState::Starting => "its health check does not pass: check its logs and the health check command",
+                TaskState::Preparing => "check that node's connection to the registry (speed and DNS)",
+                TaskState::Starting => {
+                    "the health check has not passed: check its command, and whether the application has started"
+                }
                 _ => OTHERWISE,
             },
             Self::OldTaskKept { .. } => return activate(),
@@ -160,11 +162,11 @@ impl Wait {
             | Self::OldTaskStops { .. }
             | Self::Ending { .. }
             | Self::Gate(GateWait::TwoServers { .. }) => {
-                "its old process does not end: the engine kills it after the service's stop grace period"
+                "the old process has not exited: Docker kills it after the service's stop grace period"
             }
-            Self::JobRuns { .. } => "if its tasks are meant to keep running, add the label `pinnace.workload=server`",
-            Self::Gate(GateWait::Site(_)) => "check the proxy, and its way to the service",
-            Self::MonitorPeriod => "nothing to do: the engine waits for the service's monitor period and delay",
+            Self::JobRuns { .. } => "if the service is meant to keep running, add the label `pinnace.workload=server`",
+            Self::Gate(GateWait::Site(_)) => "check the proxy, and its route to the service",
+            Self::MonitorPeriod => "nothing to do: Docker is waiting for the service's monitor period and update delay",
             _ => OTHERWISE,
         };
         advice.into()
@@ -182,49 +184,57 @@ impl Wait {
 impl fmt::Display for Wait {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Tasks { up, wanted, next: None } => write!(out, "{up} of {wanted} tasks run as planned"),
+            Self::Tasks { up, wanted, next: None } => write!(out, "{up} of {wanted} tasks ready"),
             Self::Tasks { up, wanted, next: Some(next) } => {
-                write!(out, "{up} of {wanted} tasks run as planned; {next}")
+                write!(out, "{up} of {wanted} tasks ready; {next}")
             }
-            Self::FirstTasks { up, wanted } => write!(out, "{up} of {wanted} first tasks run"),
+            Self::FirstTasks { up, wanted } => write!(out, "{up} of {wanted} canary tasks running"),
             Self::Scheduler(error) => out.write_str(error),
-            Self::NoNodeTakesTasks => write!(out, "none of its nodes accepts new tasks now"),
+            Self::NoNodeTakesTasks => write!(out, "none of the service's nodes accepts new tasks now"),
             Self::OldTaskKept { host, state, availability } => {
-                write!(out, "{host} ({state}, {availability}) accepts no new tasks, and still has the old one")
+                write!(out, "{host} ({state}, {availability}) accepts no new tasks, and still has the old task")
             }
-            Self::OldTaskStops { host } => write!(out, "the new tasks run; waiting for the old task on {host} to stop"),
+            Self::OldTaskStops { host } => {
+                write!(out, "the new tasks are running; waiting for the old task on {host} to stop")
+            }
             Self::EngineWillRollBack { failure } => {
-                write!(out, "a new task failed ({failure}); waiting for the engine to roll it back")
+                write!(out, "a new task failed ({failure}); waiting for Docker to roll back")
             }
-            Self::EngineRollsBack => write!(out, "the engine is rolling it back"),
+            Self::EngineRollsBack => write!(out, "Docker is rolling back"),
             Self::PausedWithoutFault { cause } => {
-                write!(out, "{cause}; the engine paused the rollout, and pinnace will continue it")
+                write!(out, "{cause}; Docker paused the update, and pinnace will resume it")
             }
             Self::JudgedAfterDelay(delay) => {
-                write!(out, "a task has ended; the engine reacts after the update delay ({})", span(*delay))
+                write!(out, "a task has exited; Docker reacts after the update delay ({})", span(*delay))
             }
-            Self::MonitorPeriod => write!(out, "all tasks run; watching for crashes"),
+            Self::MonitorPeriod => write!(out, "all tasks running; watching for crashes"),
             Self::JobRuns { host } => write!(out, "the job is still running on {host}"),
-            Self::FurtherRun => write!(out, "Docker has started the job more often than asked, and may do so again"),
+            Self::FurtherRun => {
+                write!(out, "Docker has started the job more often than requested, and may do so again")
+            }
             Self::Recovery => write!(out, "tasks have failed, and their replacements are not working yet"),
-            Self::Health(state) => write!(out, "its state is {}", state.label()),
-            Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),
+            Self::Health(state) => write!(out, "the service's state is {}", state.label()),
+            Self::EndsNotChosen => write!(out, "Docker has not yet chosen which tasks to stop"),
             Self::Ending { host, more } => write!(out, "waiting for the task on {host} to stop{}", and_for(*more)),
             Self::EndingUnheard { node, more } => {
-                write!(out, "a task is on {node}: it may still run there{}", and_for(*more))
+                write!(out, "a task may still be running on {node}{}", and_for(*more))
             }
-            Self::Promotion => write!(out, "the other managers cannot reach it yet"),
-            Self::Demotion => write!(out, "the managers still count it as one of them"),
+            Self::Promotion => write!(out, "the other managers cannot reach the node yet"),
+            Self::Demotion => write!(out, "the other managers still count the node as a manager"),
             Self::Leaving { tasks, services, grace } => {
-                let verb = if *tasks == 1 { "stops" } else { "stop" };
-                write!(out, "{tasks} {} still {verb} on it: {}", plural(*tasks, "task"), join_names(services, NAMED))?;
+                write!(
+                    out,
+                    "{tasks} {} still stopping on the node: {}",
+                    plural(*tasks, "task"),
+                    join_names(services, NAMED)
+                )?;
                 grace.map_or(Ok(()), |grace| write!(out, ", within {}", age(grace)))
             }
             Self::Moved { is_empty, up, wanted, service, successor, others } => {
                 let empty = if *is_empty { "the node is empty; " } else { "" };
-                write!(out, "{empty}{up} of {wanted} moved tasks run; {service}: {successor}")?;
+                write!(out, "{empty}{up} of {wanted} moved tasks running; {service}: {successor}")?;
                 if !others.is_empty() {
-                    write!(out, "; not running yet either: {}", join_names(others, NAMED))?;
+                    write!(out, "; also not running yet: {}", join_names(others, NAMED))?;
                 }
                 Ok(())
             }
@@ -234,24 +244,24 @@ impl fmt::Display for Wait {
 }
 
 fn and_for(more: usize) -> String {
-    if more == 0 { String::new() } else { format!(", and for {more} more") }
+    if more == 0 { String::new() } else { format!(", and {more} more") }
 }
 
 impl fmt::Display for NextTask {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::AfterDelay(delay) => write!(out, "the next follows after the update delay ({})", span(*delay)),
-            Self::Unheard(node) => write!(out, "one is on {node}"),
-            Self::AfterOldTask => write!(out, "the next is waiting for an old task to stop"),
-            Self::AfterUnplacedTask => write!(out, "the engine waits a minute for an old task that never had a node"),
-            Self::In { state: TaskState::Pending, .. } => write!(out, "the next has no node yet (pending)"),
+            Self::AfterDelay(delay) => write!(out, "the next task follows after the update delay ({})", span(*delay)),
+            Self::Unheard(node) => write!(out, "a task is on {node}"),
+            Self::AfterOldTask => write!(out, "the next task is waiting for an old task to stop"),
+            Self::AfterUnplacedTask => write!(out, "Docker waits a minute for an old task that was never scheduled"),
+            Self::In { state: TaskState::Pending, .. } => write!(out, "the next task has no node yet (pending)"),
             Self::In { state: TaskState::Preparing, host } => {
-                write!(out, "{host} is pulling the image for the next (preparing)")
+                write!(out, "{host} is pulling the image (preparing)")
             }
             Self::In { state: TaskState::Starting, host } => {
-                write!(out, "the next is starting on {host}")
+                write!(out, "the next task is starting on {host}")
             }
-            Self::In { state, .. } => write!(out, "the next is {state}"),
+            Self::In { state, .. } => write!(out, "the next task is {state}"),
         }
     }
 }
@@ -259,11 +269,11 @@ impl fmt::Display for NextTask {
 impl fmt::Display for Successor {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotCreated => write!(out, "its replacement has not been created yet"),
-            Self::Fails { state, error } => write!(out, "its successors end as {state}: {error}"),
-            Self::Unplaced { error } => write!(out, "not planned: {error}"),
-            Self::In { state: TaskState::Preparing, host } => write!(out, "{host} is pulling its image"),
-            Self::In { state, host } => write!(out, "its successor is {state} on {host}"),
+            Self::NotCreated => write!(out, "the replacement task has not been created yet"),
+            Self::Fails { state, error } => write!(out, "the replacement tasks end as {state}: {error}"),
+            Self::Unplaced { error } => write!(out, "not scheduled: {error}"),
+            Self::In { state: TaskState::Preparing, host } => write!(out, "{host} is pulling the image"),
+            Self::In { state, host } => write!(out, "the replacement task is {state} on {host}"),
         }
     }
 }

@@ -100,7 +100,9 @@ impl JournalPlace {
             Self::Folder(folder) => format!("`cat {folder}/{entry}.json`"),
         };
         let remove = self.remove(entry);
-        JournalRepair::Keep(format!("{what}; look at it with {look}, and remove it with {remove} if nobody can fix it"))
+        JournalRepair::Keep(format!(
+            "{what}; inspect it with {look}, and remove it with {remove} if it cannot be fixed"
+        ))
     }
 }
 
@@ -143,13 +145,13 @@ fn ticket(read: Option<ChangeTicket>, name: &str, labels: &BTreeMap<String, Stri
         labels.get(LABEL_GROUP).is_some_and(|hash| hash == group) && text.is_some_and(|text| text.hash() == group);
     let why = match (number_mistake(number), change, read) {
         (Some(why), ..) => why.to_owned(),
-        _ if version.is_none() => "it has no version".to_owned(),
-        _ if !is_of_group => "its labels and its name refer to different groups".to_owned(),
-        (_, Err(error), _) => format!("its data does not describe a change: {error}"),
+        _ if version.is_none() => "the entry has no format version".to_owned(),
+        _ if !is_of_group => "the entry's labels and name refer to different stacks or services".to_owned(),
+        (_, Err(error), _) => format!("the entry's data does not describe a change: {error}"),
         (_, Ok(change), _) if labels.get("pinnace.change") != Some(&change.to_string()) => {
-            "its labels and its data name different changes".to_owned()
+            "the entry's labels and data refer to different changes".to_owned()
         }
-        (.., None) => "it cannot be read".to_owned(),
+        (.., None) => "the entry cannot be read".to_owned(),
         (.., Some(ticket)) => return AuditedContent::Ticket(Box::new(ticket)),
     };
     AuditedContent::BadTicket { why, group: group.to_owned(), seq: number.parse().ok() }
@@ -238,13 +240,17 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
     fn fault(&self, one: &AuditedConfig) -> Option<FaultyEntry> {
         let (why, harm, repair) = match &one.content {
             AuditedContent::Newer(_) => (
-                "a newer pinnace wrote it".to_owned(),
-                "this version cannot interpret it".to_owned(),
+                "a newer version of pinnace wrote this entry".to_owned(),
+                "this version cannot read the entry".to_owned(),
                 JournalRepair::Keep(UPDATE.to_owned()),
             ),
             AuditedContent::BadTicket { why, group, seq } => {
                 let is_next = *seq == Some(self.newest(group) + 1);
-                let harm = if is_next { "no change of its group can begin: it has the next number" } else { NO_HARM };
+                let harm = if is_next {
+                    "blocks new changes to its stack or service, because it uses the next change number"
+                } else {
+                    NO_HARM
+                };
                 (why.clone(), harm.to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Ticket(ticket) => self.misplaced(ticket)?,
@@ -256,11 +262,11 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 if is_claimed || is_usual || record.plan.kind == PlanKind::ExternalDeploy {
                     return None;
                 }
-                ("it belongs to no change".to_owned(), NO_HARM.to_owned(), JournalRepair::Remove)
+                ("the record belongs to no change".to_owned(), NO_HARM.to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Log if one.bytes > LARGE_LOG => {
-                let why = format!("it has {} bytes, more than any log", one.bytes);
-                (why, "it takes up space that other entries need".to_owned(), JournalRepair::Remove)
+                let why = format!("the entry has {} bytes, which is too large for a log", one.bytes);
+                (why, "the entry takes up space that other entries need".to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Log => return None,
         };
@@ -273,7 +279,8 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let AuditedContent::Record(record) = &self.records.get(ticket.change.as_str())?.content else { return None };
         (!ticket.is_described_by(record)).then(|| {
             let of = &record.plan;
-            let why = format!("it names the record of change {} of {}", of.parent.saturating_add(1), of.group);
+            let why =
+                format!("the entry points to the record of change {} of {}", of.parent.saturating_add(1), of.group);
             let is_in_force = self.is_in_force(ticket);
             // If the record has a ticket of its own, this one is a copy. Otherwise the record may be the false one.
             let is_copy = self.tickets_of(&ticket.change).any(|other| other.is_described_by(record));
@@ -281,7 +288,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 JournalRepair::Remove
             } else {
                 let config = format!("{TICKET}{}.{}", ticket.group_hash, ticket.seq);
-                self.place.by_hand(&config, "it may be a running change, or have the pins in force")
+                self.place.by_hand(&config, "the entry may be a running change, or contain the current pins")
             };
             (why, harm_of(ticket, is_in_force), repair)
         })
@@ -289,7 +296,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
 
     fn bad_record(&self, one: &AuditedConfig, why: &str) -> (String, String, JournalRepair) {
         let change = one.name.trim_start_matches(RECORD);
-        let why = format!("it cannot be read: {why}");
+        let why = format!("the record cannot be read: {why}");
         // Of several tickets that name it, the one that matters most decides.
         let weight = |ticket: &&ChangeTicket| (!ticket.labels.state.is_terminal(), self.is_in_force(ticket));
         let Some(ticket) = self.tickets_of(change).max_by_key(weight) else {
@@ -301,9 +308,11 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let harm = harm_of(ticket, is_in_force);
         let repair = match (self.known)(change).filter(|record| ticket.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
-            None if !ticket.labels.state.is_terminal() => self.place.by_hand(&one.name, "its change may be running"),
+            None if !ticket.labels.state.is_terminal() => {
+                self.place.by_hand(&one.name, "the record's change may still be running")
+            }
             None if is_in_force => {
-                self.place.by_hand(&one.name, "it has the pins in force: without it the group starts without pins")
+                self.place.by_hand(&one.name, "the record contains the current pins, which are lost if you remove it")
             }
             None => JournalRepair::Remove,
         };
@@ -318,10 +327,12 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let repair = match (self.known)(&ticket.change).filter(|record| ticket.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
             None if ticket.labels.state.is_terminal() || ticket.is_unbegun() => {
-                JournalRepair::Keep("nothing needs to be done: it is removed with the other old changes".to_owned())
+                JournalRepair::Keep("nothing to do: the entry will be removed along with other old changes".to_owned())
             }
             None => JournalRepair::Keep(format!(
-                "run {} where it was started (by {}): the log there has the record. If that machine is lost, make sure that nobody applies the change, fix its services, and remove it with {}",
+                "run {} on the machine where the change was started (by {}), which has a copy of the record. If that \
+                 machine is lost, make sure that nobody is applying the change, fix its services, and remove the \
+                 change with {}",
                 Command::ShowJournalRepair,
                 ticket.labels.by,
                 self.place.remove(&format!("{TICKET}{}.{}", ticket.group_hash, ticket.seq))
@@ -330,24 +341,24 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         Some(FaultyEntry {
             config: format!("{RECORD}{}", ticket.change),
             stored: None,
-            why: format!("it does not exist, and change {} of {} needs it", ticket.seq, ticket.labels.group),
+            why: format!("the record is missing, and change {} of {} needs it", ticket.seq, ticket.labels.group),
             harm: harm_of(ticket, self.is_in_force(ticket)),
             repair,
         })
     }
 }
 
-const NO_HARM: &str = "nothing but the space that it takes: pinnace leaves it out";
+const NO_HARM: &str = "none, except for the space used: pinnace ignores the entry";
 
-const UPDATE: &str = "update this pinnace: it does not touch the entries of a newer one";
+const UPDATE: &str = "upgrade pinnace: this version does not modify entries of a newer one";
 
 /// Describes what a change without a readable record harms.
 fn harm_of(ticket: &ChangeTicket, is_in_force: bool) -> String {
     let group = &ticket.labels.group;
     if !ticket.labels.state.is_terminal() {
-        format!("{group} takes no other change before this one has ended, and it cannot be resumed")
+        format!("this change cannot be resumed, and blocks other changes to {group} until it ends")
     } else if is_in_force {
-        format!("the pins in force of {group} are not known")
+        format!("the current pins of {group} are unknown")
     } else {
         format!("the history shows change {} of {group} without its services", ticket.seq)
     }

@@ -49,9 +49,9 @@ impl Interference {
         let mut found = Vec::new();
         for host in step.hosts.split(',').filter(|host| !host.is_empty()) {
             let why = match nodes.iter().find(|node| node.hostname == host) {
-                None => "it left the swarm".to_owned(),
-                Some(node) if node.state != NodeState::Ready => format!("it is {}", node.state),
-                Some(node) if node.availability == Availability::Drain => "it was drained".to_owned(),
+                None => "the node left the swarm".to_owned(),
+                Some(node) if node.state != NodeState::Ready => format!("the node is {}", node.state),
+                Some(node) if node.availability == Availability::Drain => "the node was drained".to_owned(),
                 Some(_) => continue,
             };
             let text = clean(&format!("{host} no longer runs tasks of {}: {why}", step.name));
@@ -203,9 +203,9 @@ mod tests {
             (nodes("b", drained), None),
             // It keeps its tasks.
             (nodes("a", |node| node.availability = Availability::Pause), None),
-            (nodes("a", drained), Some("it was drained")),
-            (nodes("a", |node| node.state = NodeState::Down), Some("it is down")),
-            (nodes("a", |node| node.hostname = "d".into()), Some("it left the swarm")),
+            (nodes("a", drained), Some("the node was drained")),
+            (nodes("a", |node| node.state = NodeState::Down), Some("the node is down")),
+            (nodes("a", |node| node.hostname = "d".into()), Some("the node left the swarm")),
         ] {
             let found: Vec<String> = Interference::of_nodes(&unit, &now).iter().map(|one| one.text.clone()).collect();
             let wanted = wanted.map(|why| format!("a no longer runs tasks of web: {why}"));

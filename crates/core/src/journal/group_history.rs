@@ -212,7 +212,11 @@ impl GroupHistory {
                 entry.record = Some(record.clone());
                 continue;
             }
-            let why = format!("it belongs to change {} of {}", record.plan.parent.saturating_add(1), record.plan.group);
+            let why = format!(
+                "the record belongs to change {} of {}",
+                record.plan.parent.saturating_add(1),
+                record.plan.group
+            );
             let record = UnreadableRecord { config: format!("{RECORD}{change}"), why, is_newer: false };
             self.misplaced.insert(entry.ticket.seq, (change.to_owned(), record));
         }
@@ -343,7 +347,7 @@ impl std::fmt::Display for AmbiguousId<'_> {
             clean(&format!("{} (change {} of {}, {})", ticket.change, ticket.seq, ticket.labels.group, entry.outcome()))
         };
         let names: Vec<String> = self.0.iter().map(name).collect();
-        write!(f, "it fits {} changes: {}", names.len(), join_names(&names, NAMED))
+        write!(f, "this id matches {} changes: {}", names.len(), join_names(&names, NAMED))
     }
 }
 

@@ -212,11 +212,11 @@ const BEYOND: u64 = 1 << 53;
 pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
     match number.parse::<u64>() {
         // A number in another form would count twice.
-        Ok(seq) if seq == 0 || seq.to_string() != number => Some("its name does not end with a number of a change"),
+        Ok(seq) if seq == 0 || seq.to_string() != number => Some("the entry's name does not end with a change number"),
         // One near the largest would leave none for the next change.
         Ok(seq) if seq < BEYOND - 1 => None,
-        Ok(_) => Some("its number leaves none for the next change"),
-        Err(_) => Some("its name does not end with a number of a change"),
+        Ok(_) => Some("the entry's change number is too large"),
+        Err(_) => Some("the entry's name does not end with a change number"),
     }
 }
 

@@ -32,14 +32,14 @@ pub struct PinImport {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
     /// A text that is not JSON; with the parser's message.
-    #[error("it is not JSON: {0}")]
+    #[error("the text is not valid JSON: {0}")]
     Syntax(String),
-    #[error("a pgEdge spec is for a database, and {0} is not one")]
+    #[error("a pgEdge spec describes a database, and {0} is not a database")]
     NoDatabase(GroupKey),
-    #[error("it is not a pgEdge spec: it has neither versions nor `orchestrator_opts` nor `nodes`")]
+    #[error("this is not a pgEdge spec: it has no versions, `orchestrator_opts` or `nodes`")]
     NoSpec,
     /// JSON that has only the words of an error, which it holds.
-    #[error("it is the error of an HTTP answer, not pins: {0}")]
+    #[error("this is an HTTP error response, not a spec: {0}")]
     ErrorAnswer(String),
 }
 
@@ -49,8 +49,8 @@ impl ImportError {
         match self {
             Self::Syntax(_) => "copy the whole text, from the first brace to the last",
             Self::NoDatabase(_) => "write pins as TOML: `image = \"…\"`",
-            Self::ErrorAnswer(_) => "fix the request that gave this file",
-            Self::NoSpec => "use the `spec` of a request to pgEdge's API, or of its answer",
+            Self::ErrorAnswer(_) => "fix the request that produced this file",
+            Self::NoSpec => "use the `spec` object from a request to pgEdge's API, or from its response",
         }
     }
 }
@@ -87,7 +87,7 @@ pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, 
         let more = reader.names.len().saturating_sub(NAMES);
         let more = if more == 0 { String::new() } else { format!(", and {more} more") };
         let message = format!("not imported, because pins only set images: {shown}{more}");
-        reader.remark(message, "change it in the control plane");
+        reader.remark(message, "change these settings through the control plane");
     }
     Ok(PinImport { text: read.text(group), told: read.describe(), remarks: reader.remarks })
 }
@@ -152,7 +152,7 @@ impl DatabaseSpecReader<'_> {
             && id != self.group.name
         {
             let message = format!("the spec is for database `{}`", clean(id));
-            self.remark(message, "check that it also fits this database");
+            self.remark(message, "check that the spec also applies to this database");
         }
         let spec = whole.get("spec").and_then(Value::as_object).unwrap_or(whole);
         let known = ["postgres_version", "spock_version", "orchestrator_opts", "nodes"];
@@ -192,8 +192,11 @@ impl DatabaseSpecReader<'_> {
         for (name, version) in &versions {
             if let Some(own) = version.as_ref().filter(|_| *version != read.postgres) {
                 let message =
-                    format!("{} sets its own postgres version {}: it is not imported", clean(name), clean(own));
-                self.remark(message, "pin its image instead: a pin document has one version for the whole database");
+                    format!("{} sets its own postgres version, {}, which is not imported", clean(name), clean(own));
+                self.remark(
+                    message,
+                    "pin the db node's image instead: a pin file has one version for the whole database",
+                );
             }
         }
         for (at, service) in self.list(spec.get("services"), "services").iter().enumerate() {
@@ -207,8 +210,8 @@ impl DatabaseSpecReader<'_> {
             let names: Vec<String> = mine.map(|service| service.name.clone()).collect();
             if names.is_empty() {
                 let message =
-                    format!("the swarm has no service `{}` of {group}: its image is not imported", clean(&id));
-                self.remark(message, "pin it when it exists");
+                    format!("{group} has no service `{}` in the swarm, so that image is not imported", clean(&id));
+                self.remark(message, "pin the service once it exists");
             }
             for name in names {
                 self.add(&mut read, PinScope::Service(name), image.clone());
@@ -225,7 +228,8 @@ impl DatabaseSpecReader<'_> {
     /// the database's as a whole, so this node does not inherit the database's image.
     fn lost(&mut self, name: &str) -> String {
         let message = format!(
-            "the orchestrator_opts of {0} name no image and replace the database's: pgEdge runs the manifest's image in {0}, not the database's",
+            "the orchestrator_opts of {0} have no image and override the database's, so pgEdge runs the manifest's \
+             image in {0}",
             clean(name)
         );
         self.remark(message, "keep the line `image = \"manifest\"`; without it, the database's image is used here");
@@ -235,7 +239,7 @@ impl DatabaseSpecReader<'_> {
     fn add(&mut self, read: &mut ImportedPins, key: PinScope, image: String) {
         if let Some((_, known)) = read.pins.iter_mut().find(|(known, _)| *known == key) {
             *known = image;
-            return self.remark(format!("{key} appears twice: the last one counts"), "keep one of them");
+            return self.remark(format!("{key} appears twice: the last one is used"), "keep one of them");
         }
         read.pins.push((key, image));
     }
@@ -244,7 +248,7 @@ impl DatabaseSpecReader<'_> {
     fn opts(&mut self, value: Option<&Value>, path: &str) -> Option<ImportedOptions> {
         let value = value.filter(|value| !value.is_null())?;
         let Some(all) = value.as_object() else {
-            self.remark(format!("`{path}` is not an object: it is not imported"), FIX_SPEC);
+            self.remark(format!("`{path}` is not imported: it must be an object"), FIX_SPEC);
             return None;
         };
         self.rest(all, &["swarm", "docker"], &format!("{path}."));
@@ -257,11 +261,11 @@ impl DatabaseSpecReader<'_> {
                     self.rest(opts, &["image"], &format!("{path}."));
                     images.extend(self.text(opts.get("image"), &format!("{path}.image")));
                 }
-                Some(_) => self.remark(format!("`{path}` is not an object: it is not imported"), FIX_SPEC),
+                Some(_) => self.remark(format!("`{path}` is not imported: it must be an object"), FIX_SPEC),
             }
         }
         if images.windows(2).any(|two| two[0] != two[1]) {
-            self.remark(format!("`{path}` names two images: that of `swarm` counts"), "keep one of them");
+            self.remark(format!("`{path}` has two images: the one under `swarm` is used"), "keep one of them");
         }
         Some(ImportedOptions { image: images.into_iter().next() })
     }
@@ -272,7 +276,7 @@ impl DatabaseSpecReader<'_> {
             Value::String(text) => Some(text.trim().to_owned()).filter(|text| !text.is_empty()),
             Value::Null => None,
             _ => {
-                self.remark(format!("`{path}` must be a string in quotes: it is not imported"), FIX_SPEC);
+                self.remark(format!("`{path}` is not imported: it must be a quoted string"), FIX_SPEC);
                 None
             }
         }
@@ -282,7 +286,7 @@ impl DatabaseSpecReader<'_> {
         let Some(value) = value.filter(|value| !value.is_null()) else { return Vec::new() };
         let found: Option<Vec<_>> = value.as_array().and_then(|all| all.iter().map(Value::as_object).collect());
         if found.is_none() {
-            self.remark(format!("`{path}` is not a list of objects: it is not imported"), FIX_SPEC);
+            self.remark(format!("`{path}` is not imported: it must be a list of objects"), FIX_SPEC);
         }
         found.unwrap_or_default()
     }
@@ -290,7 +294,7 @@ impl DatabaseSpecReader<'_> {
     fn named(&mut self, one: &Map<String, Value>, key: &str, path: &str, at: usize) -> Option<String> {
         let name = one.get(key).and_then(Value::as_str).map(str::trim).filter(|name| !name.is_empty());
         if name.is_none() {
-            self.remark(format!("`{path}[{at}]` has no `{key}`: it is not imported"), FIX_SPEC);
+            self.remark(format!("`{path}[{at}]` is not imported: it has no `{key}`"), FIX_SPEC);
         }
         name.map(str::to_owned)
     }
@@ -419,7 +423,7 @@ mod tests {
         let body = format!(r#"{{ {}, "nodes": [{{ "name": "n1", {labels} }}, {{ "name": "n2" }}] }}"#, opts("r/pg:1"));
         let (_, found, told) = doc(&body);
         assert_eq!(found, pins(&[("Group", "pg:1"), ("Member(\"n1\")", "manifest")]), "n2 has none of its own");
-        assert!(told[0].starts_with("the orchestrator_opts of n1 name no image"), "{told:?}");
+        assert!(told[0].starts_with("the orchestrator_opts of n1 have no image"), "{told:?}");
         assert_eq!(told[1], "not imported, because pins only set images: nodes[].orchestrator_opts.swarm.extra_labels");
         // If the database names no image, a db node has none to inherit.
         let (_, found, told) = doc(&format!(r#"{{ "nodes": [{{ "name": "n1", {labels} }}] }}"#));
@@ -447,7 +451,7 @@ mod tests {
             opts("r/mcp:1")
         ));
         assert_eq!(found, pins(&[("Service(\"mcp-a\")", "mcp:1"), ("Service(\"mcp-b\")", "mcp:1")]));
-        assert!(told[0].starts_with("the swarm has no service `gone`"), "{told:?}");
+        assert!(told[0].contains(" has no service `gone` in the swarm"), "{told:?}");
     }
 
     #[test]
@@ -477,9 +481,9 @@ mod tests {
             told,
             [
                 "the spec is for database `other`",
-                "`nodes[0]` has no `name`: it is not imported",
-                "`nodes[].orchestrator_opts` is not an object: it is not imported",
-                "`services` is not a list of objects: it is not imported",
+                "`nodes[0]` is not imported: it has no `name`",
+                "`nodes[].orchestrator_opts` is not imported: it must be an object",
+                "`services` is not imported: it must be a list of objects",
                 "not imported, because pins only set images: x",
             ]
         );
@@ -497,7 +501,10 @@ mod tests {
         assert_eq!(failed("{ \"a\": 1 }", &group), ImportError::NoSpec);
         assert_eq!(failed("[]", &group), ImportError::NoSpec);
         let stack = GroupKey::parse("stack/shop").unwrap();
-        assert_eq!(failed("{}", &stack).to_string(), "a pgEdge spec is for a database, and stack/shop is not one");
+        assert_eq!(
+            failed("{}", &stack).to_string(),
+            "a pgEdge spec describes a database, and stack/shop is not a database"
+        );
         for (text, json) in [("", false), ("image = \"{\"", false), ("{ image = 1 }", false), (" {\r\n\"a\": 1}", true)]
         {
             assert_eq!(is_json(text), json, "{text}");

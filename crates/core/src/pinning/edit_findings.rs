@@ -37,9 +37,9 @@ pub(crate) fn edit_findings(
     }
     let is_edited = |key: &PinScope| named.contains(key) || before.pins.get(key) != after.pins.get(key);
     let finding = |(key, stronger): (&PinScope, BTreeSet<&PinScope>)| {
-        let message = format!("it changes no image, because a more specific pin applies: {}", listed(&stronger));
+        let message = format!("this pin has no effect, because a more specific pin applies: {}", listed(&stronger));
         Finding::new(Severity::Warning, Code::PinShadowed, clean(&key.to_string()), message)
-            .hint("edit the more specific pin instead, or clear it: delete its line, or add `--unpin` with its name")
+            .hint("edit the more specific pin instead, or clear it: delete its line, or add `--unpin NAME`")
     };
     // Whoever writes the stronger pin in the same edit knows of it.
     stronger.retain(|key, stronger| {
@@ -62,7 +62,7 @@ pub(crate) fn edit_findings(
     }
     let noun = if gone.len() == 1 { "pin" } else { "pins" };
     let message = format!("the plan clears {} {noun}: {}", gone.len(), listed(&gone));
-    let hint = "the new pins replace all that are in force: add to them what you want to keep";
+    let hint = "the new pins replace all current pins, so include the ones that you want to keep";
     if !gone.is_empty() {
         found.push(Finding::new(Severity::Warning, Code::PinsCleared, group.to_string(), message).hint(hint));
     }

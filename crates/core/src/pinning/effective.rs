@@ -122,7 +122,7 @@ fn of_manifest(
 ) -> Result<(String, String), String> {
     let entry: &VersionEntry = if is_postgres(service) {
         let asked = asked(doc, service, world).ok_or(
-            "no version is set, and the running image does not name one: set `postgres_version` and `spock_version`",
+            "no version is set, and the running image's tag has none: set `postgres_version` and `spock_version`",
         )?;
         manifest.postgres(&asked.postgres, &asked.spock)?
     } else {

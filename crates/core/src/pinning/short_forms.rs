@@ -165,7 +165,7 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
         _ if may_be_own && facts.image(text).known().is_some() => Completed::Is(text.to_owned()),
         [image] => Completed::Is(image.clone()),
         several => Completed::refused(
-            format!("several images fit `{text}`"),
+            format!("several images match `{text}`"),
             format!("choose one of: {}", first_names(several)),
         ),
     }
@@ -195,7 +195,9 @@ fn complete_digest(facts: &Facts, known: &[String], text: &str, name: &str, star
     let digests: BTreeSet<Digest> = found.iter().filter_map(|image| digest_of(image)).collect();
     match (found.first(), digests.len()) {
         (Some(image), 1) => return Completed::Is((*image).clone()),
-        (Some(_), _) => return Completed::refused(format!("several images fit `{text}`"), "write more of the digest"),
+        (Some(_), _) => {
+            return Completed::refused(format!("several images match `{text}`"), "give more digits of the digest");
+        }
         (None, _) => {}
     }
     if let Some(image) = ImageRef::parse(name).ok().filter(|image| image.tag.is_some()) {
@@ -207,8 +209,11 @@ fn complete_digest(facts: &Facts, known: &[String], text: &str, name: &str, star
         }
     }
     Completed::refused(
-        format!("`{text}` has a short digest that no service is known to have had, and that its tag does not name now"),
-        "write the whole digest, `@sha256:` and 64 digits, or leave it out",
+        format!(
+            "the short digest in `{text}` matches neither the tag's current image nor any image that a service is \
+            known to have run"
+        ),
+        "give the full digest (`@sha256:` and 64 digits), or leave it out",
     )
 }
 

@@ -53,9 +53,9 @@ fn other_kind(text: &str) -> Option<(&'static str, &'static str)> {
     let start = text.trim_start().get(..5).unwrap_or_default().to_ascii_lowercase();
     let is_stack = || text.lines().any(|line| line.split('#').next().unwrap_or_default().trim_end() == "services:");
     let found = if start == "http/" {
-        ("an HTTP answer with its headers", "save only its body: use `curl` without `-i`")
+        ("an HTTP response with headers", "save only the body: use `curl` without `-i`")
     } else if start.starts_with('<') {
-        ("a web page", "a sign-in page or an error page may have answered: look at the file")
+        ("a web page", "check the file: the download may have returned a sign-in or error page")
     } else if is_stack() {
         (
             "a stack file",
@@ -83,7 +83,7 @@ fn without_bare_keys(text: &str, doc: &mut PinDoc) -> String {
         }
         for line in lines {
             text.replace_range(line.clone(), &" ".repeat(line.len()));
-            doc.syntax_error(line, "a key without a value: `=` is missing".into(), "");
+            doc.syntax_error(line, "a key has no value: `=` is missing".into(), "");
         }
     }
     text
@@ -163,7 +163,7 @@ impl PinDoc {
                 ("contract", Some(name)) => self.rules.entry(scope.clone()).or_default().contract = filled(name),
                 ("postgres_version", Some(version)) => self.postgres_version = filled(version),
                 ("spock_version", Some(version)) => self.spock_version = filled(version),
-                (key, _) => self.syntax_error(entry.span, format!("`{key}` must be a string in quotes"), ""),
+                (key, _) => self.syntax_error(entry.span, format!("`{key}` must be a quoted string"), ""),
             }
         }
         for entry in &unknown {

@@ -229,7 +229,7 @@ pub fn other_changes(step: &Step) -> Vec<ChangeRow> {
     if step.is_job() && step.effect.restarts + step.effect.starts > 0 {
         rows.push(row("job", "runs to completion, and is never rolled back"));
     } else if step.expects.workload == Workload::Periodic && step.changes_service() {
-        rows.push(row("periodic", "not waited for"));
+        rows.push(row("periodic", "pinnace does not wait for its next run"));
     }
     rows
 }

@@ -174,7 +174,7 @@ impl ReplicaTarget {
             Some('+') => now.saturating_add(number),
             Some('-') => now
                 .checked_sub(number)
-                .ok_or_else(|| format!("cannot remove {number} of its replicas: it has {now}"))?,
+                .ok_or_else(|| format!("cannot scale down by {number}: the replica count is {now}"))?,
             _ => number,
         }))
     }

@@ -40,12 +40,12 @@ pub struct HotfixTargets {
 impl Hotfix {
     /// Reads `NAME=VALUE`.
     pub fn variable(text: &str) -> Result<Self, String> {
-        let (name, value) = text.split_once('=').ok_or("a variable is written as NAME=VALUE")?;
+        let (name, value) = text.split_once('=').ok_or("write an environment variable as NAME=VALUE")?;
         if name.is_empty() || name.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
-            return Err("a variable needs a name without spaces before its `=`".to_owned());
+            return Err("an environment variable needs a name without spaces before the `=`".to_owned());
         }
         if text.len() > LONGEST || value.contains('\0') {
-            return Err(format!("a variable has at most {LONGEST} bytes, and none of them is NUL"));
+            return Err(format!("an environment variable is limited to {LONGEST} bytes, and cannot contain NUL"));
         }
         Ok(Self::SetVariable { name: name.to_owned(), value: Redacted::new(value) })
     }
@@ -68,7 +68,7 @@ impl Hotfix {
     /// Reads `KEY==VALUE` or `KEY!=VALUE`, and returns it without the blanks around its parts.
     pub fn constraint(text: &str) -> Result<String, String> {
         if text.len() > LONGEST_CONSTRAINT || text.contains(char::is_control) {
-            return Err(format!("a constraint is one line of at most {LONGEST_CONSTRAINT} bytes"));
+            return Err(format!("a constraint must be one line of at most {LONGEST_CONSTRAINT} bytes"));
         }
         for operator in ["==", "!="] {
             if let Some((key, value)) = text.trim().split_once(operator)

@@ -142,9 +142,9 @@ pub fn forbids_start_first(service: &Service) -> Option<&'static str> {
     if service.mode.is_job() {
         Some("an update does not replace a job's tasks")
     } else if service.exclusive {
-        Some("two tasks could clash: it writes to its host, or publishes a port of its host")
+        Some("two tasks could clash: the service writes to its node's disk, or publishes a host-mode port")
     } else {
-        shared_database(service, TaskPair::OldAndNew).map(|_| "two servers would run on one database")
+        shared_database(service, TaskPair::OldAndNew).map(|_| "two database servers would use the same data")
     }
 }
 

@@ -28,13 +28,13 @@ pub struct SavedPlan {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SavedPlanError {
     /// The file is not a saved plan, or it is truncated; the text is the cause.
-    #[error("it is not a saved plan: {0}")]
+    #[error("the file is not a saved plan: {0}")]
     NoPlan(String),
     /// A later version wrote the file; the number is its format version.
-    #[error("a newer pinnace made it (format {0})")]
+    #[error("a newer version of pinnace saved this plan (format {0})")]
     Newer(u64),
     /// The checksum does not match: the file was damaged or edited.
-    #[error("it is damaged or edited: the checksum does not match")]
+    #[error("the file was damaged or edited: its checksum does not match")]
     Edited,
 }
 
@@ -42,8 +42,8 @@ impl SavedPlanError {
     /// Returns the remediation, for display.
     pub fn hint(&self) -> &'static str {
         match self {
-            Self::Newer(_) => "use that version, or plan again with the command that saved it",
-            _ => "plan again with the command that saved it",
+            Self::Newer(_) => "use that version, or save the plan again with this one",
+            _ => "save the plan again with the original command",
         }
     }
 }

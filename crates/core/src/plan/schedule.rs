@@ -20,7 +20,11 @@ impl Plan {
         let hold = self.ends_hold.iter().filter(|_| !self.steps.is_empty());
         let mut lines: Vec<String> = hold.map(|hold| format!("first {}", hold.describe())).collect();
         if !nodes.is_empty() {
-            lines.push(format!("pull on {} {} before any task stops", nodes.len(), plural(nodes.len(), "node")));
+            lines.push(format!(
+                "images are pulled on {} {} before any task stops",
+                nodes.len(),
+                plural(nodes.len(), "node")
+            ));
         }
         lines
     }

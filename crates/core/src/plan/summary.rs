@@ -136,7 +136,11 @@ fn leaving(steps: &[&Step]) -> String {
     let sum = |count: fn(&Step) -> u64| steps.iter().map(|step| count(step)).sum::<u64>();
     let (stop, stay) = (sum(|step| step.effect.restarts), sum(|step| step.effect.stays));
     let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
-    let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
+    let stay = match stay {
+        0 => String::new(),
+        1 => ", 1 job task keeps running".to_owned(),
+        _ => format!(", {stay} job tasks keep running"),
+    };
     let most = steps.iter().map(|step| at_most(step.forecast())).max().unwrap_or_default();
     match (stop, sum(|step| step.effect.starts)) {
         (_, 0) => format!("{most}{stop} {noun} to stop{stay}"),

@@ -28,7 +28,7 @@ impl Plan {
     fn title_with(&self, names_target: bool) -> String {
         let group = clean(&self.group.name);
         if self.has_unknown_step() {
-            return format!("A change of {group}, made by a newer pinnace");
+            return format!("A change to {group}, made by a newer pinnace");
         }
         if let Some(title) = self.deploy_title() {
             return title;
@@ -64,7 +64,7 @@ impl Plan {
             PlanKind::Redeploy if self.steps.iter().any(Step::finishes_update) => {
                 format!("Finish the update of {subject}")
             }
-            PlanKind::Redeploy => format!("Redeploy {subject}"),
+            PlanKind::Redeploy => format!("Restart {subject}"),
             PlanKind::Scale => format!("Scale {subject}{to}"),
             PlanKind::Rollback
                 if steps.iter().all(|step| {
@@ -73,7 +73,7 @@ impl Plan {
                     })
                 }) =>
             {
-                format!("End the leftover hold of {subject}")
+                format!("End the leftover canary of {subject}")
             }
             PlanKind::Rollback if steps.iter().any(|step| step.undoes_rollback()) => {
                 format!("Undo the rollback of {subject}{}{to}", if to.is_empty() { "" } else { "," })

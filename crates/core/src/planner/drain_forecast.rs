@@ -84,11 +84,11 @@ impl<'a> DrainForecast<'a> {
         let has_successor = matches!(fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Stranded);
         let is_last = has_successor && self.is_last(service);
         if is_last && fate == TaskFate::Moves && self.labelled.is_none() && service.stop_grace > USUAL_STOP {
-            why = format!("its stop may take {}", age(service.stop_grace));
+            why = format!("may take {} to stop", age(service.stop_grace));
         }
         let was_failing = keeps_failing(self.world, service) || is_next_try(self.world, service, task);
         if was_failing && fate == TaskFate::Moves {
-            "the drain does not wait for a new task".clone_into(&mut why);
+            "the drain does not wait for a replacement".clone_into(&mut why);
         }
         let is_changed = has_successor && returns_changed(self.world, service, task);
         TaskForecast {
@@ -111,17 +111,20 @@ impl<'a> DrainForecast<'a> {
     /// Returns the fate of a task if there was room for everything.
     fn without_room(&self, service: &Service, task: &Task) -> (TaskFate, String) {
         if self.labelled.is_some() && !matches!(service.mode, ServiceMode::Replicated(_)) {
-            return (TaskFate::Ends, if service.mode.is_job() { "a job is broken off" } else { "global" }.to_owned());
+            return (
+                TaskFate::Ends,
+                if service.mode.is_job() { "the running job is interrupted" } else { "global" }.to_owned(),
+            );
         }
         if service.mode.is_job() || task.desired == TaskState::Complete {
             return (TaskFate::Stays, "a job keeps running until it completes".to_owned());
         }
         if service.mode == ServiceMode::Global {
-            return (TaskFate::Ends, "it is global, and starts again when the node is active".to_owned());
+            return (TaskFate::Ends, "a global service; starts again when the node is active".to_owned());
         }
         let Some(limit) = &task.restart_limit else { return (TaskFate::Moves, String::new()) };
         if limit.attempts == 0 {
-            return (TaskFate::Lost, "restart condition `none`: the engine does not replace it".to_owned());
+            return (TaskFate::Lost, "its restart condition is `none`, so Docker does not replace the task".to_owned());
         }
         // Each earlier task of the slot with the same spec was replaced once.
         let is_earlier = |other: &&Task| {
@@ -133,10 +136,13 @@ impl<'a> DrainForecast<'a> {
         };
         let used = earlier().filter(counts).count() as u64;
         if used >= limit.attempts {
-            let why = format!("its restart policy allows {}, and they are used up", attempts(limit.attempts));
+            let why = format!("its restart policy allows {}, and none is left", attempts(limit.attempts));
             (TaskFate::Lost, why)
         } else if earlier().count() + 1 >= KEPT {
-            let why = format!("its restart policy allows {}, and some were forgotten", attempts(limit.attempts));
+            let why = format!(
+                "its restart policy allows {}, and Docker no longer shows how many are left",
+                attempts(limit.attempts)
+            );
             (TaskFate::MayBeLost, why)
         } else {
             (TaskFate::Moves, String::new())
@@ -151,9 +157,9 @@ impl<'a> DrainForecast<'a> {
         if open.is_empty() {
             let refusals: Vec<_> = nodes().filter_map(|node| Some((node, refusal(node)?))).collect();
             let why = if refusals.is_empty() {
-                "no other node".to_owned()
+                "the swarm has no other node".to_owned()
             } else {
-                format!("no other node accepts it: {}", listed(&refusals))
+                format!("no other node can run it: {}", listed(&refusals))
             };
             return (TaskFate::Stranded, why);
         }
@@ -177,7 +183,7 @@ impl<'a> DrainForecast<'a> {
         if self.loads.always_fits(service, &others, &open) {
             return (TaskFate::Moves, String::new());
         }
-        (TaskFate::MayStrand, "fits on another node, but perhaps not together with the others".to_owned())
+        (TaskFate::MayStrand, "another node has room for it, but perhaps not for all tasks that move".to_owned())
     }
 
     /// Returns what runs on the nodes that stay of the db node that a service belongs to.

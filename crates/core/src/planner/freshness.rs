@@ -14,7 +14,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     }
     if old.parent != new.parent {
         let newest = world.history(&new.group).newest();
-        return Some(newest.map_or("the group's history changed".to_owned(), |entry| {
+        return Some(newest.map_or("the change history is different now".to_owned(), |entry| {
             format!("change {} by {} is newer than the plan", entry.ticket.name(), clean(&entry.ticket.labels.by))
         }));
     }
@@ -32,10 +32,10 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
         }
     }
     if new.steps.len() > old.steps.len() {
-        return Some("the plan affects more services now".to_owned());
+        return Some("the plan now affects more services".to_owned());
     }
     let same = old.pins_before == new.pins_before;
-    Some(if same { "the plan changed".to_owned() } else { "the pins in force changed".to_owned() })
+    Some(if same { "the plan changed".to_owned() } else { "the pins have changed".to_owned() })
 }
 
 /// Returns the id that a saved edit of pins or redeploy has if its steps are called updates; `None` if they all are. Such a
@@ -56,33 +56,33 @@ fn also_stopped(step: &Step, now: &Step) -> Option<String> {
     let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
     let stops = |task: &&TaskForecast| task.fate.stops() && !task.was_failing;
     let task = now.forecast().iter().filter(stops).find(|task| !is_named(task))?;
-    Some(format!("{} of {} would also stop {} now", node_edit(step), clean(&step.name), clean(&task.service)))
+    Some(format!("{} {} would now also stop {}", node_edit(step), clean(&step.name), clean(&task.service)))
 }
 
 fn node_edit(step: &Step) -> &'static str {
-    if step.labels_node() { "the new labels" } else { "a drain" }
+    if step.labels_node() { "relabelling" } else { "draining" }
 }
 
 fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
     let name = clean(&step.name);
     let services = step.service().zip(now.service());
     if let Some((_, now)) = services.filter(|(then, now)| then.from != now.from) {
-        return Some(format!("{name} runs {} now", clean(&short(&now.from.image))));
+        return Some(format!("{name} now runs {}", clean(&short(&now.from.image))));
     }
     if now.action == StepAction::Blocked && step.action != StepAction::Blocked {
         let mut errors = new.findings.iter().filter(|finding| finding.severity == Severity::Error);
         let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&step.name));
         let cause = cause.map(|finding| format!(": {}", clean(&finding.message))).unwrap_or_default();
-        return Some(format!("{name} is blocked now{cause}"));
+        return Some(format!("{name} is now blocked{cause}"));
     }
     if let Some((_, now)) = services.filter(|(then, now)| then.to != now.to) {
         let to = digest_of(&now.to.image).map_or_else(|| now.to.image.clone(), |d| format!("@{}", d.short()));
-        return Some(format!("the target of {name} is {} now", clean(&to)));
+        return Some(format!("the target image of {name} is now {}", clean(&to)));
     }
     if let (Some(Values { from: then, .. }), Some(Values { from: has, .. })) = (step.plain_values(), now.plain_values())
         && then != has
     {
-        return Some(format!("{name} has {has} now, not {then}"));
+        return Some(format!("{name} now has {has} instead of {then}"));
     }
     if now.spec() != step.spec() {
         return Some(format!("another tool edited {name}"));
@@ -91,11 +91,11 @@ fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
         return Some(what);
     }
     if risks(now.forecast()) != risks(step.forecast()) {
-        return Some(format!("{} of {name} would do something else to its tasks now", node_edit(step)));
+        return Some(format!("{} {name} would now affect its tasks differently", node_edit(step)));
     }
     if now.image().map(|image| image.credentials) != step.image().map(|image| image.credentials) {
-        return Some(format!("the credentials for {name} changed"));
+        return Some(format!("the registry credentials for {name} changed"));
     }
     let (before, now) = (step.action, now.action);
-    (now != before).then(|| format!("{name} needs “{}” now, not “{}”", now.label(), before.label()))
+    (now != before).then(|| format!("the action for {name} is now “{}” instead of “{}”", now.label(), before.label()))
 }

@@ -101,7 +101,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
     let mut record =
         ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
     if record.size() > RECORD_LIMIT {
-        let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
+        let message = "the journal record of this change would exceed Docker's config size limit of 1,023,999 bytes";
         let finding = input.finding(Severity::Error, Code::PlanTooLarge, message);
         record.plan.findings.insert(0, finding.hint("change fewer services at once"));
     }
@@ -580,17 +580,17 @@ mod tests {
         };
         let (kept, told, kept_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Auto);
         assert_eq!(kept, CredentialOrigin::Stored);
-        assert!(told.contains("any that the service has; yours for r.io can be sent"), "{told}");
+        assert!(told.contains("the service keeps any that it has; you can send yours for r.io"), "{told}");
         let (sent, told, sent_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Operator);
         assert_eq!(sent, CredentialOrigin::Operator);
-        assert!(told.contains("yours for r.io replace any"), "{told}");
+        assert!(told.contains("your credentials for r.io replace the service's"), "{told}");
         assert_ne!(kept_id, sent_id);
         assert_eq!(with(&facts, "new.io/pg:2", CredentialPolicy::Auto).0, CredentialOrigin::Operator, "a new registry");
         assert_eq!(with(&facts, "new.io/pg:2", CredentialPolicy::Stored).0, CredentialOrigin::Stored);
         facts.take(login("new.io", false));
         let (none, told, _) = with(&facts, "new.io/pg:2", CredentialPolicy::Operator);
         assert_eq!(none, CredentialOrigin::Stored);
-        assert!(told.contains("you have none for new.io"), "{told}");
+        assert!(told.contains("you are not logged in to new.io"), "{told}");
     }
 
     #[test]
@@ -622,7 +622,7 @@ mod tests {
         let plan = planned(&world, &facts, &goal, &options);
         let edit = plan.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
-        assert!(plan.steps[0].notes.iter().any(|note| note.text.contains("stays in its update policy")));
+        assert!(plan.steps[0].notes.iter().any(|note| note.text.contains("the update policy stays")));
         // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
         carry_out(&mut world, &plan, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
@@ -770,7 +770,7 @@ mod tests {
         let plan = plan(&back(chosen), &world, &facts, sample::NOW).plan;
         let without: Vec<_> =
             plan.findings.iter().filter(|one| one.is(Code::NoWayBack)).map(|one| &one.message).collect();
-        assert_eq!(without, ["left out: no earlier image is known to have run well in new"], "{plan:?}");
+        assert_eq!(without, ["left out: no earlier image of new is known to have worked"], "{plan:?}");
     }
 
     #[test]
@@ -892,7 +892,7 @@ mod tests {
         world.apply(Observation::Nodes(vec![sample::node("a"), other, sample::node("c")]), sample::NOW);
         let goal = pin("[node.n2]\nimage = \"r.io/pg:1\"\n");
         let step = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
-        assert_eq!(step.effect.describe(), "up to 3 restarts, 0 stay");
+        assert_eq!(step.effect.describe(), "3 tasks may restart");
         assert!(step.effects().next().unwrap().text.starts_with("up to 3 tasks restart"), "{:?}", step.notes);
     }
 

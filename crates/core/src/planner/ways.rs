@@ -31,7 +31,7 @@ pub(super) fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fa
         let offer = (first_error(&direct).is_none() && !lacks_setting)
             .then(|| Flag::ViaDirect + " updates the services directly");
         if options.is_interactive && delegated.plan.is_delegated() {
-            let message = "the control plane makes this change, and keeps it in the database spec";
+            let message = "the control plane applies this change, and stores it in the database spec";
             say_way(&mut delegated, message, offer.unwrap_or_default());
         }
         return Some(delegated);
@@ -39,7 +39,7 @@ pub(super) fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fa
 
     direct.wants.append(&mut delegated.wants);
     let obstacle = refusal.filter(|_| first_error(&direct).is_none());
-    let obstacle = obstacle.map(|why| format!("this change cannot go into the database spec: {why}"));
+    let obstacle = obstacle.map(|why| format!("this change cannot be stored in the database spec: {why}"));
     if let Some(obstacle) = &obstacle {
         for finding in direct.plan.findings.iter_mut().filter(|finding| finding.is(Code::WillBeOverwritten)) {
             (finding.hint, finding.shared_hint) =

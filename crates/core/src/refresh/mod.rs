@@ -125,7 +125,7 @@ impl<'a> Chooser<'a> {
             let host = ImageRef::parse(&offer.image).map(|image| image.host).unwrap_or_default();
             return Some((
                 RemarkKind::Waits,
-                format!("{host} has few pulls left, which the nodes may need"),
+                format!("{host} is close to its rate limit, and the nodes may need the remaining pulls"),
                 Hint::default(),
             ));
         }
@@ -175,14 +175,14 @@ impl<'a> Chooser<'a> {
         if let Some(passed) = larger.find(|passed| (offer.level..=self.level).contains(&passed.offer.level))
             && offer.built <= since
         {
-            return Some(format!("{} is not tried instead of {}", offer.name(), passed.offer.name()));
+            return Some(format!("{} is not tried as a fallback for {}", offer.name(), passed.offer.name()));
         }
         let is_offer = |image: &str| match digest_of(image).zip(offer.digest.as_ref()) {
             Some((had, offered)) => had == *offered,
             None => offer.level != Level::Digest && without_digest(image) == offer.image,
         };
         was_replaced_by_choice(world, service, is_offer)
-            .then(|| format!("it had {}, until that was replaced by what runs", offer.name()))
+            .then(|| format!("the service ran {} before, and someone replaced it with the current image", offer.name()))
     }
 
     /// Reports a failing service that nobody has changed since an earlier refresh.
@@ -193,7 +193,7 @@ impl<'a> Chooser<'a> {
         let Some(change) = last.filter(|change| change.plan.refresh && state.is_trouble()) else { return };
         if [&change.image.from.image, &change.image.to.image].iter().any(|image| *image == service.image()) {
             let text = format!(
-                "its state is `{}`, and its last change was the refresh {}",
+                "the service is `{}`, and its last change was the refresh {}",
                 state.label(),
                 change.entry.ticket.name()
             );
@@ -248,8 +248,8 @@ impl<'a> Chooser<'a> {
             self.found.base_queries.extend(wants.into_iter().filter(|want| !is_answered(want, facts)));
         }
         if let Some(base) = running_image_checks::old_base(&image.text, facts) {
-            let hint = "build it again with `docker build --pull`, and push it";
-            self.say(RemarkKind::Base, &[service], format!("its base {base} has a newer build"), hint);
+            let hint = "rebuild the image with `docker build --pull`, and push it";
+            self.say(RemarkKind::Base, &[service], format!("the base image {base} has a newer build"), hint);
         }
     }
 
@@ -260,20 +260,21 @@ impl<'a> Chooser<'a> {
 }
 
 fn by_hand(service: &str, offer: &Offer) -> Hint {
-    Command::Apply(service.to_owned(), vec![Flag::Pin(offer.tag.clone())]) + " takes it anyway"
+    Command::Apply(service.to_owned(), vec![Flag::Pin(offer.tag.clone())]) + " updates it anyway"
 }
 
 /// Says why nothing would show whether an update of these services works.
 fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
     let is_at_rest = |state| matches!(state, HealthState::Ok | HealthState::Finished | HealthState::Stopped);
     if let Some(service) = unit.iter().find(|service| !is_at_rest(world.state(&service.id))) {
-        let name = if unit.len() > 1 { format!("the state of {}", service.name) } else { "its state".to_owned() };
+        let name =
+            if unit.len() > 1 { format!("the state of {}", service.name) } else { "the service's state".to_owned() };
         return Some(format!("{name} is `{}`", world.state(&service.id).label()));
     }
     let serves = |service: &&Service| {
         world.health(&service.id).is_some_and(|health| health.workload == Workload::Server && health.running > 0)
     };
-    (!unit.iter().any(serves)).then(|| "no server runs that would show whether it works".to_owned())
+    (!unit.iter().any(serves)).then(|| "no long-running service is up to show whether the update works".to_owned())
 }
 
 /// Describes the update of a step: `1.0.0 → 1.0.1`, `latest: 6.4.2 → 6.4.3` or `new build of 1.30.2`.

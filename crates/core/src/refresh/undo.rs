@@ -62,7 +62,7 @@ impl RefreshUndo {
                     remarks.push(Remark {
                         kind: RemarkKind::LeftOut,
                         services: vec![service.name.clone()],
-                        text: format!("the service has been changed to {} since", short(service.image())),
+                        text: format!("the service has since been changed to {}", short(service.image())),
                         hint: Command::Revisions(service.name.clone()) + " lists its earlier images",
                         is_reminder: false,
                     });

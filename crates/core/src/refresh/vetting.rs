@@ -52,7 +52,11 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
     };
 
     if let Some(risk) = plan.findings.iter().find(|finding| risks_data(finding)) {
-        return Some(remark(RemarkKind::LeftOut, &risk.message, "back its data up, then pin the image".into()));
+        return Some(remark(
+            RemarkKind::LeftOut,
+            &risk.message,
+            "back up the service's data, then update it by hand".into(),
+        ));
     }
     // `--ack` in a timer is given before anybody has read the warning.
     if let Some(loss) =
@@ -73,13 +77,13 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
     Some(match plan_needs(draft, consent).first()? {
         Need::Warnings(_) => {
             let warnings: Vec<&str> = plan.to_acknowledge().map(|finding| finding.message.as_str()).collect();
-            let hint = format!("`--ack={}` accepts that", Acknowledgement::list_in_swarm(plan));
+            let hint = format!("`--ack={}` accepts the risk", Acknowledgement::list_in_swarm(plan));
             remark(RemarkKind::LeftOut, &warnings.join("; "), hint.into())
         }
         Need::Unverified(_) => remark(
             RemarkKind::LeftOut,
-            "no registry confirms the image",
-            Command::With(Flag::Unverified) + " accepts that",
+            "the image could not be verified in any registry",
+            Command::With(Flag::Unverified) + " accepts the image anyway",
         ),
         need => remark(RemarkKind::LeftOut, &need.to_string(), Hint::default()),
     })

@@ -102,11 +102,11 @@ impl AwaitedDeploy {
     pub fn judge(&mut self, world: &World, id: &ServiceId, now: Time) -> Standing {
         let others_start = self.services.iter().any(|(other, awaited)| other != id && awaited.is_starting);
         let Some((service, awaited)) = world.services.get(id).zip(self.services.get_mut(id)) else {
-            return Standing::Failed("it was removed".to_owned());
+            return Standing::Failed("the service was removed".to_owned());
         };
         if service.is_held() {
             return Standing::Failed(format!(
-                "its rollout is held after a canary; {} says how to continue",
+                "the update is held after a canary; {} shows how to continue",
                 Command::Status(Some(service.name.clone()))
             ));
         }
@@ -174,7 +174,7 @@ impl AwaitedDeploy {
             Convergence::Pending(wait) => Standing::Waits(wait),
             Convergence::Failed { cause, .. } | Convergence::RolledBackByEngine(cause) => Standing::Failed(cause.why),
             Convergence::PausedWithoutFault(cause) => {
-                Standing::Paused(format!("the engine paused the rollout: {}", cause.why))
+                Standing::Paused(format!("Docker paused the update: {}", cause.why))
             }
             Convergence::Superseded { what } => Standing::Failed(what),
         };

@@ -41,17 +41,17 @@ pub struct CommandContext<'a> {
 pub fn contradiction_note(step: &Step, state: StepState) -> String {
     let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {
-        StepState::Untouched => format!("{name} has {to} already: another tool set it"),
+        StepState::Untouched => format!("{name} already has {to}: another tool set it"),
         StepState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
         // Of several edits of a node, the last can be reversed to the value before the first.
         StepState::Done | StepState::Failed if step.node().is_some() => {
-            format!("{name} is no longer at {to}: its update was reversed")
+            format!("{name} is no longer at {to}: the update was reverted")
         }
         _ if step.node().is_some() => {
-            format!("{name} is not at {to}: its update was not carried out, or was reversed")
+            format!("{name} is not at {to}: the update was not applied, or was reverted")
         }
-        StepState::Done | StepState::Failed => format!("{name} has {from} again: its update was reversed"),
-        _ => format!("{name} has {from}: its update was not carried out, or was reversed"),
+        StepState::Done | StepState::Failed => format!("{name} has {from} again: the update was reverted"),
+        _ => format!("{name} has {from}: the update was not applied, or was reverted"),
     }
 }
 
@@ -82,18 +82,17 @@ fn unanswered_failure(CommandContext { plan, progress, history, .. }: CommandCon
 pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
-        OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
+        OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => {
+            "leave the canary as is".to_owned()
+        }
         OperatorCommand::Continue if plan.deploys_file() && plan.restored_release().is_none() => {
-            let first = if progress.held().is_some() {
-                "update the tasks beside the canary"
-            } else {
-                "watch the updated services"
-            };
+            let first =
+                if progress.held().is_some() { "update the remaining tasks" } else { "watch the updated services" };
             format!("{first}; to apply the rest, run the same deploy again")
         }
         OperatorCommand::Continue if let Some(failed) = unanswered_failure(offered) => {
             format!(
-                "update no further member, because {} has failed, and finish any rollback that is due",
+                "update no more members, because {} has failed, and finish any pending rollback",
                 failed.short_name()
             )
         }
@@ -127,11 +126,11 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
                 format!("end the change: nothing has the new {}", if is_image { "image" } else { "value" })
             } else if back.iter().any(|step| step.labels_node() && !step.forecast().is_empty()) {
                 format!(
-                    "{}; what started there stops, and what moved away stays",
+                    "{}; tasks that started there stop, and tasks that moved away do not move back",
                     listed(Direction::Back, &back, offered)
                 )
             } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
-                format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
+                format!("{}; tasks that moved away do not move back", listed(Direction::Back, &back, offered))
             } else {
                 listed(Direction::Back, &back, offered)
             }
@@ -174,14 +173,18 @@ fn once(mut steps: Vec<&Step>) -> Vec<&Step> {
     steps
 }
 
-/// Describes steps that move, grouped by image or other value: `bring n2, n3 to 1.6@ab12 (ran at least 9d)`.
+/// Describes steps that move, grouped by image or other value: `set n2, n3 to 1.6@ab12 (ran at least 9d)`.
 fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) -> String {
     let is_forward = direction == Direction::Forward;
     if steps.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
         let names = steps.iter().map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
-        return if is_forward { format!("remove {names}") } else { format!("end the change: {names} cannot return") };
+        return if is_forward {
+            format!("remove {names}")
+        } else {
+            format!("end the change: {names} cannot be restored")
+        };
     }
-    let verb = if is_forward { "bring" } else { "return" };
+    let verb = if is_forward { "set" } else { "roll back" };
     // A redeploy keeps the image, and its way back restarts the tasks once more.
     let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::only_restarts);
     let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
@@ -200,7 +203,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
             let image = step.toward(direction);
             let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
             let fared = if !is_forward && has_run() {
-                Some("may not read the data that the newer server wrote".to_owned())
+                Some("may not be able to read the newer version's data".to_owned())
             } else if !is_forward && step.fared.failed {
                 Some("was failing".to_owned())
             } else {
@@ -226,7 +229,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
 /// Describes what a step that restores parts gives its service: `the earlier environment DB_URL`. `None` for any other step.
 fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
     if step.rewrite.is_some() {
-        return Some(if direction == Direction::Forward { "the new spec" } else { "the spec from before" }.to_owned());
+        return Some(if direction == Direction::Forward { "the new spec" } else { "the previous spec" }.to_owned());
     }
     let parts = clean(&step.restored_parts()?);
     let image = if step.keeps_image() { String::new() } else { format!("{} with ", image_at(step.toward(direction))) };
@@ -337,13 +340,13 @@ mod tests {
                 &[][..],
                 ["ask about n1, which another tool changed", "end the change: nothing has the new image"],
             ),
-            ("p-", &[1], &[], ["bring n1 to 6, then ask about n2, which another tool changed", "return n1 to 5"]),
-            ("p-", &[], &[0], ["bring n1, n2 to 6", "end the change: nothing has the new image"]),
-            ("dp", &[], &[1], ["bring n2 to 6", "return n1 to 5 (was failing)"]),
-            ("d-", &[], &[0], ["bring n2 to 6", "end the change: nothing has the new image"]),
-            ("U-", &[], &[0], ["bring n2 to 6", "keep every service as is, and end the change"]),
+            ("p-", &[1], &[], ["set n1 to 6, then ask about n2, which another tool changed", "roll back n1 to 5"]),
+            ("p-", &[], &[0], ["set n1, n2 to 6", "end the change: nothing has the new image"]),
+            ("dp", &[], &[1], ["set n2 to 6", "roll back n1 to 5 (was failing)"]),
+            ("d-", &[], &[0], ["set n2 to 6", "end the change: nothing has the new image"]),
+            ("U-", &[], &[0], ["set n2 to 6", "keep every service as is, and end the change"]),
             // Another tool made the update: the change passes that service.
-            ("--", &[0], &[0], ["bring n1, n2 to 6", "keep every service as is, and end the change"]),
+            ("--", &[0], &[0], ["set n1, n2 to 6", "keep every service as is, and end the change"]),
         ] {
             let mut progress = Progress::new(2);
             let mut plan = plan.clone();
@@ -370,8 +373,8 @@ mod tests {
         };
         let end = "end the change: another tool changed";
         assert_eq!(offers(0, PlanKind::Pin), format!("{end} n1, and n2 would be left as is"));
-        assert_eq!(offers(1, PlanKind::Pin), format!("bring n1 to 6, then {end} n2"));
-        assert_eq!(offers(0, PlanKind::Rollback), format!("bring n2 to 6, then {end} n1"));
+        assert_eq!(offers(1, PlanKind::Pin), format!("set n1 to 6, then {end} n2"));
+        assert_eq!(offers(0, PlanKind::Rollback), format!("set n2 to 6, then {end} n1"));
     }
 
     #[test]
@@ -392,12 +395,12 @@ mod tests {
         let plan: Plan = serde_json::from_value(plan).unwrap();
         let (mut progress, history) = (Progress::new(4), GroupHistory::default());
         let offers = |progress: &Progress| offers_when(&plan, progress, &history, &[], &[]);
-        assert_eq!(offers(&progress), ["bring a, b to drain", "end the change: no node was changed"]);
+        assert_eq!(offers(&progress), ["set a, b to drain", "end the change: no node was changed"]);
         for unit in [0, 1, 2] {
             progress.steps[unit].state = StepState::Done;
         }
-        let back = "return a, b to active; what moved away stays there";
-        assert_eq!(offers(&progress), ["bring b to drain", back]);
+        let back = "roll back a, b to active; tasks that moved away do not move back";
+        assert_eq!(offers(&progress), ["set b to drain", back]);
     }
 
     #[test]
@@ -413,23 +416,20 @@ mod tests {
     fn choices_tell_how_the_images_fared() {
         let there = (1, 0, "done", "dd", "5", "6");
         for (changes, wanted) in [
-            (vec![(1, 0, "running", "d-", "5", "6")], ["bring n2 to 6", "return n1 to 5"]),
+            (vec![(1, 0, "running", "d-", "5", "6")], ["set n2 to 6", "roll back n1 to 5"]),
             (
                 vec![there, (2, 48, "failed", "fU", "6", "7"), (3, 51, "running", "p-", "7", "6")],
-                ["bring n1, n2 to 6 (ran at least 2d)", "return n1 to 7 (failed 00:00)"],
+                ["set n1, n2 to 6 (ran at least 2d)", "roll back n1 to 7 (failed 00:00)"],
             ),
             (
                 vec![there, (2, 5, "failed", "UU", "6", "7"), (3, 51, "detached", "d-", "6", "8")],
-                ["bring n2 to 8", "return n1 to 6 (ran at least 2d)"],
+                ["set n2 to 8", "roll back n1 to 6 (ran at least 2d)"],
             ),
             (
                 vec![there, (2, 48, "running", "dd", "6", "7")],
-                ["end the change: nothing is left to do", "return n1, n2 to 6 (ran at least 2d)"],
+                ["end the change: nothing is left to do", "roll back n1, n2 to 6 (ran at least 2d)"],
             ),
-            (
-                vec![(1, 0, "running", "--", "5", "6")],
-                ["bring n1, n2 to 6", "end the change: nothing has the new image"],
-            ),
+            (vec![(1, 0, "running", "--", "5", "6")], ["set n1, n2 to 6", "end the change: nothing has the new image"]),
         ] {
             assert_eq!(offers(&changes), wanted, "{changes:?}");
         }

@@ -5,24 +5,24 @@ use crate::plan::{NodeStep, counted_replicas};
 use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
 /// Says that another tool changed a service and left its image.
-pub const OTHER_REVISION: &str = "another tool gave it another revision";
+pub const OTHER_REVISION: &str = "another tool changed the service's spec";
 
 /// Describes what another tool did to a service whose edited fields hold neither the original nor the
 /// target values. `target` is the image that the service should have.
 pub fn overtaken(service: &Service, target: &str) -> String {
     let image = service.image();
     if image == target {
-        return format!("another tool forced an update or changed its platforms: its image is still {image}");
+        return format!("another tool forced an update or changed the platforms: the image is still {image}");
     }
     let tag = image.split('@').next().unwrap_or(image);
     match service.label(STACK_IMAGE) {
         _ if service.is_stack_deployed() => format!("another tool set {image}, likely `docker stack deploy`"),
         Some(file) if file == tag || file == image => format!("another tool set {image}"),
         Some(_) => {
-            format!("another tool set {image}, not from its stack file (`docker service update`, or a program)")
+            format!("another tool set {image}, not from the stack file (`docker service update` or the API)")
         }
         None if service.label(COMPONENT).is_some() => {
-            format!("another tool set {image}, maybe the pgEdge control plane, which owns it")
+            format!("another tool set {image}, maybe the pgEdge control plane, which manages the service")
         }
         None => format!("another tool set {image}"),
     }
@@ -33,14 +33,14 @@ pub fn node_overtaken(node: &Node, step: &NodeStep) -> String {
     if step.edits_labels() {
         return "another tool changed these labels".to_owned();
     }
-    format!("another tool changed it: it is a {}, and its availability is `{}`", node.role, node.availability)
+    format!("another tool changed the node: it is now a {} with availability `{}`", node.role, node.availability)
 }
 
 /// Describes the number of replicas that another tool set.
 pub fn replicas_set(service: &Service) -> String {
     match service.mode {
         ServiceMode::Replicated(count) => format!("another tool set {}", counted_replicas(count)),
-        _ => "another tool changed its mode".to_owned(),
+        _ => "another tool changed the service's mode".to_owned(),
     }
 }
 
@@ -57,11 +57,11 @@ pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
         }
     };
     let blind = if engine_goes_back {
-        "; the engine can only roll back to the new image now, as it keeps one previous spec"
+        "; Docker keeps only one previous spec, so its own rollback would now keep the new image"
     } else {
         ""
     };
-    format!("another tool edited other parts of it meanwhile{parts}: these edits are kept{blind}")
+    format!("another tool changed other settings in the meantime{parts}: these edits are kept{blind}")
 }
 
 #[cfg(test)]
@@ -81,11 +81,14 @@ mod tests {
             vec![SpecDifference { names: vec![STACK_IMAGE.into()], ..SpecDifference::of("/Labels") }];
         assert!(overtaken(&service, "r/app:2").ends_with("likely `docker stack deploy`"));
         service.labels.insert(STACK_IMAGE.into(), "r/app:1".into());
-        assert!(overtaken(&service, "r/app:2").contains("not from its stack file"));
+        assert!(overtaken(&service, "r/app:2").contains("not from the stack file"));
         service.labels.clear();
         service.labels.insert(COMPONENT.into(), "postgres".into());
         assert!(overtaken(&service, "r/app:2").contains("control plane"));
         service.previous_differs = vec![SpecDifference::of("/Labels")];
-        assert!(meddled(&service, true).contains("(Labels)") && meddled(&service, true).contains("can only roll back"));
+        assert!(
+            meddled(&service, true).contains("(Labels)")
+                && meddled(&service, true).contains("would now keep the new image")
+        );
     }
 }

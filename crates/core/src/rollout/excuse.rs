@@ -44,17 +44,21 @@ pub enum Excuse {
 impl Excuse {
     pub fn describe(self, plan: &Plan, stuck: Duration) -> String {
         match self {
-            Self::Retry => format!("Docker retries the job, and gets {} for that", span(stuck)),
+            Self::Retry => format!("Docker is retrying the job; pinnace waits up to {}", span(stuck)),
             Self::Part { at, is_certain } => match &plan.steps[at] {
-                job if job.is_job() => format!("it may need {}, which had not completed", job.name),
-                server if is_certain => format!("it may need {}, which was still starting", server.name),
+                job if job.is_job() => format!("the service may need {}, which had not completed", job.name),
+                server if is_certain => format!("the service may need {}, which was still starting", server.name),
                 server => {
-                    format!("{} has no health check and may still be starting, so it gets {}", server.name, span(stuck))
+                    format!(
+                        "{} has no health check and may still be starting, so pinnace waits up to {}",
+                        server.name,
+                        span(stuck)
+                    )
                 }
             },
-            Self::Node => format!("that is the node's fault, so it gets {TRIES} tries"),
-            Self::Restart => "that is the node's fault, and the job has not run, so it is started again".to_owned(),
-            Self::FirstTries => format!("a new service gets {TRIES} tries"),
+            Self::Node => format!("the node caused this, so the service gets {TRIES} attempts"),
+            Self::Restart => "the node caused this, and the job has not run, so it is started again".to_owned(),
+            Self::FirstTries => format!("a new service gets {TRIES} attempts"),
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::text::Problem;
 use crate::timeline::Workload;
 use crate::timeline::limits::SLACK;
 
-const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
+const STILL_NEW: &str = "Docker finished its rollback, but the new image is still in the spec";
 
 /// Judges the rollout of a step from one observation.
 pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
@@ -30,7 +30,8 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
         EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Convergence::Converged,
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
-            let what = format!("another tool rolled it back to {} (`docker service rollback`)", service.image());
+            let what =
+                format!("another tool rolled the service back to {} (`docker service rollback`)", service.image());
             Convergence::Superseded { what }
         }
         _ if state == Some(&UpdateState::RollbackStarted) => Convergence::Pending(Wait::EngineRollsBack),
@@ -42,7 +43,7 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
             Convergence::Superseded { what: OTHER_REVISION.to_owned() }
         }
         EditedFieldsState::Origin => Convergence::Superseded {
-            what: format!("another tool set it back to {}, which it ran before", service.image()),
+            what: format!("another tool set the service back to its earlier image, {}", service.image()),
         },
         EditedFieldsState::Diverged => Convergence::Superseded { what: overtaken(service, look.target) },
     }
@@ -170,7 +171,7 @@ fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Convergence 
     let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
     // Old tasks that still run may be servers, which would all end.
     if look.old().is_some() || must_stay {
-        return Convergence::Failed { cause, sequel: Some("the engine paused the rollout") };
+        return Convergence::Failed { cause, sequel: Some("Docker paused the update") };
     }
     paused_without_fault(look, cause)
 }
@@ -275,12 +276,8 @@ mod tests {
     fn completed_is_not_healthy() {
         let done = |tasks| Scene::of(Some(UpdateState::Completed), tasks);
         assert_eq!(done(up()).verdict(), Convergence::Converged);
-        assert_eq!(
-            done(Vec::new()).waits().0,
-            "0 of 2 tasks run as planned",
-            "`continue` completes with nothing running"
-        );
-        assert_eq!(done(up()[..1].to_vec()).waits().0, "1 of 2 tasks run as planned");
+        assert_eq!(done(Vec::new()).waits().0, "0 of 2 tasks ready", "`continue` completes with nothing running");
+        assert_eq!(done(up()[..1].to_vec()).waits().0, "1 of 2 tasks ready");
         let crashed = vec![up()[0].clone(), task("2", NEW, TaskState::Failed, 20)];
         assert!(done(crashed).fails().starts_with("failed on a: "));
         let before = [up(), vec![task("0", NEW, TaskState::Failed, 900)]].concat();
@@ -302,16 +299,16 @@ mod tests {
         }
         let same = |task: &Task| Task { id: format!("{}x", task.id), ..task.clone() };
         let twice = vec![up()[0].clone(), same(&up()[0])];
-        assert_eq!(seen(&|_| (), twice).waits().0, "1 of 2 tasks run as planned", "one slot, two containers");
+        assert_eq!(seen(&|_| (), twice).waits().0, "1 of 2 tasks ready", "one slot, two containers");
         let more = [up(), vec![task("3", OLD, TaskState::Running, 900)]].concat();
         let told = seen(&|_| (), more.clone()).waits();
         assert_eq!(
             told,
-            ("the new tasks run; waiting for the old task on a to stop".to_owned(), false),
+            ("the new tasks are running; waiting for the old task on a to stop".to_owned(), false),
             "start-first: 3 of 2"
         );
         let paused = seen(&|nodes| nodes[0].availability = Availability::Pause, more).waits();
-        assert!(paused.1 && paused.0.contains("accepts no new tasks, and still has the old one"), "{paused:?}");
+        assert!(paused.1 && paused.0.contains("accepts no new tasks, and still has the old task"), "{paused:?}");
         let stopping = task("3", OLD, TaskState::Running, 900);
         let leaving = [up(), vec![Task { desired: TaskState::Shutdown, ..stopping }]].concat();
         assert_eq!(seen(&|_| (), leaving).verdict(), Convergence::Converged, "told to stop: 3/2 by its count");
@@ -334,7 +331,7 @@ mod tests {
         let mut pending = task("2", NEW, TaskState::Pending, 5);
         assert_eq!(
             updating(pending.clone()),
-            ("1 of 2 tasks run as planned; the next has no node yet (pending)".into(), true)
+            ("1 of 2 tasks ready; the next task has no node yet (pending)".into(), true)
         );
         pending.error = "no suitable node (unsupported platform on 3 nodes)".into();
         assert_eq!(updating(pending.clone()), ("no suitable node (unsupported platform on 3 nodes)".into(), true));
@@ -345,7 +342,7 @@ mod tests {
             "its port or place is not free yet: {waits}"
         );
         let (waits, stuck) = updating(task("2", NEW, TaskState::Preparing, 5));
-        assert!(!stuck && waits.ends_with("a is pulling the image for the next (preparing)"), "{waits}");
+        assert!(!stuck && waits.ends_with("a is pulling the image (preparing)"), "{waits}");
         let (waits, stuck) = updating(task("2", NEW, TaskState::Starting, 5));
         assert!(!stuck && waits.ends_with("starting on a"), "{waits}");
         let ready = Task { desired: TaskState::Ready, ..task("2", NEW, TaskState::Ready, 5) };
@@ -353,7 +350,7 @@ mod tests {
         let refused = Task { error: "no suitable node".into(), ..task("12", "r/pg:old", TaskState::Pending, 900) };
         let tasks = vec![up()[0].clone(), ready, Task { desired: TaskState::Shutdown, ..refused }];
         let (waits, stuck) = Scene::of(Some(UpdateState::Updating), tasks).waits();
-        assert!(!stuck && waits.ends_with("waits a minute for an old task that never had a node"), "{waits}");
+        assert!(!stuck && waits.ends_with("waits a minute for an old task that was never scheduled"), "{waits}");
     }
 
     #[test]
@@ -362,14 +359,12 @@ mod tests {
             Scene::of(state, tasks).with(|scene| scene.service.policy.on_failure = FailureAction::Rollback)
         };
         let failed = || vec![task("1", NEW, TaskState::Failed, 5)];
-        assert!(
-            auto(Some(UpdateState::Updating), failed()).waits().0.contains("waiting for the engine to roll it back")
-        );
+        assert!(auto(Some(UpdateState::Updating), failed()).waits().0.contains("waiting for Docker to roll back"));
         let silent = auto(None, failed());
         assert!(silent.fails().starts_with("failed"), "a word that does not come is not waited for");
-        assert!(silent.with(|scene| scene.waited = 1).waits().0.contains("waiting for the engine to roll it back"));
+        assert!(silent.with(|scene| scene.waited = 1).waits().0.contains("waiting for Docker to roll back"));
         let gone = auto(Some(UpdateState::RollbackStarted), failed()).at(EditedFieldsState::Origin, OLD);
-        assert_eq!(gone.waits().0, "the engine is rolling it back");
+        assert_eq!(gone.waits().0, "Docker is rolling back");
         let back = auto(Some(UpdateState::RollbackCompleted), failed()).at(EditedFieldsState::Origin, OLD);
         assert!(
             matches!(back.verdict(), Convergence::RolledBackByEngine(cause) if cause.why.starts_with("failed on a"))
@@ -399,11 +394,14 @@ mod tests {
         let other = Scene::of(None, Vec::new()).at(EditedFieldsState::Diverged, "r/pg:9");
         assert_eq!(what(&other), "another tool set r/pg:9");
         let back = Scene::of(Some(UpdateState::Updating), Vec::new()).at(EditedFieldsState::Origin, OLD);
-        assert_eq!(what(&back), "another tool set it back to r/pg:1, which it ran before");
+        assert_eq!(what(&back), "another tool set the service back to its earlier image, r/pg:1");
         let asked = Scene::of(Some(UpdateState::RollbackCompleted), Vec::new())
             .with(|scene| scene.service.previous = Some(sample::editable_fields(NEW)))
             .at(EditedFieldsState::Origin, OLD);
-        assert!(what(&asked).contains("another tool rolled it back"), "the engine's own leaves no previous spec");
+        assert!(
+            what(&asked).contains("another tool rolled the service back"),
+            "the engine's own leaves no previous spec"
+        );
     }
 
     #[test]
@@ -420,7 +418,7 @@ mod tests {
         assert!(once(paused(), vec![ended("1"), task("2", NEW, TaskState::Failed, 5)]).fails().starts_with("failed"));
         let job = |tasks| Scene::of(None, tasks).with(|scene| scene.service.mode = ServiceMode::ReplicatedJob(3));
         let running = Task { desired: TaskState::Complete, ..task("1", NEW, TaskState::Running, 5) };
-        assert_eq!(job(vec![ended("2"), ended("3")]).waits().0, "2 of 3 tasks run as planned");
+        assert_eq!(job(vec![ended("2"), ended("3")]).waits().0, "2 of 3 tasks ready");
         assert_eq!(job(vec![running.clone(), ended("2")]).waits(), ("the job is still running on a".into(), false));
         assert!(job(vec![running, ended("2"), ended("3")]).waits().0.starts_with("the job is still running"));
         assert_eq!(job(vec![ended("1"), ended("2"), ended("3")]).verdict(), Convergence::Converged);
@@ -435,17 +433,20 @@ mod tests {
             ..task(id, NEW, TaskState::Running, 5)
         };
         assert_eq!(global(vec![on("1", "a"), on("2", "b")]).verdict(), Convergence::Converged);
-        assert_eq!(global(vec![on("1", "a")]).waits().0, "1 of 2 tasks run as planned");
+        assert_eq!(global(vec![on("1", "a")]).waits().0, "1 of 2 tasks ready");
         let drained = global(vec![on("1", "a")]).with(|scene| scene.nodes[1].availability = Availability::Drain);
         assert_eq!(drained.verdict(), Convergence::Converged);
         let away = |scene: &mut Scene| scene.nodes.iter_mut().for_each(|node| node.state = NodeState::Down);
-        assert_eq!(global(Vec::new()).with(away).waits(), ("none of its nodes accepts new tasks now".to_owned(), true));
+        assert_eq!(
+            global(Vec::new()).with(away).waits(),
+            ("none of the service's nodes accepts new tasks now".to_owned(), true)
+        );
     }
 
     #[test]
     fn the_same_text_by_force_is_not_there_before_its_tasks_are_new() {
         let forced = Scene::of(None, up()).with(|scene| scene.service.editable_fields.force.value = Some(1.into()));
-        assert_eq!(forced.waits().0, "0 of 2 tasks run as planned");
+        assert_eq!(forced.waits().0, "0 of 2 tasks ready");
     }
 
     #[test]
@@ -478,7 +479,7 @@ mod tests {
         let scene = |tasks: Vec<Task>| Scene::of(Some(UpdateState::Updating), tasks);
         let alone = || scene(vec![up()[0].clone(), killed("x", 20)]);
         assert!(alone().fails().contains("137"), "out of memory, as far as is known");
-        assert_eq!(alone().with(connected(21)).waits().0, "1 of 2 tasks run as planned");
+        assert_eq!(alone().with(connected(21)).waits().0, "1 of 2 tasks ready");
         assert!(alone().with(connected(50)).fails().contains("137"), "it connected long before");
         let early = scene(vec![up()[0].clone(), killed("x", 36)]).with(connected(42));
         assert!(early.fails().contains("137"), "the node was written before the task existed");
@@ -488,6 +489,6 @@ mod tests {
         assert!(again.fails().contains("137"), "the image may bring the engine down");
         let mut lost = killed("x", 20);
         (lost.exit_code, lost.error) = (None, "No such container: pg.1.x".into());
-        assert_eq!(scene(vec![up()[0].clone(), lost]).waits().0, "1 of 2 tasks run as planned");
+        assert_eq!(scene(vec![up()[0].clone(), lost]).waits().0, "1 of 2 tasks ready");
     }
 }

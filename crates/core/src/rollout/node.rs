@@ -216,7 +216,7 @@ impl<'a> NodeObservation<'a> {
 
     /// Describes what is left on a drained node, as far as the swarm knows.
     pub fn describe_rest(&self) -> String {
-        const OUTSIDE: &str = "containers that were started without Swarm are not checked";
+        const OUTSIDE: &str = "containers outside Swarm are not checked";
         if self.node.state != NodeState::Ready {
             let state = &self.node.state;
             return format!("the node is {state}: its containers may still run, and {OUTSIDE}");
@@ -225,9 +225,13 @@ impl<'a> NodeObservation<'a> {
         let jobs: Vec<&Task> = self.on_it.iter().filter(runs_on).collect();
         let but = match jobs.len() {
             0 => String::new(),
-            count => format!(" but {count} of jobs, which run on: {}", join_names(&self.services_of(&jobs), NAMED)),
+            count => format!(
+                ", except for {count} job {}: {}",
+                crate::text::plural(count, "task"),
+                join_names(&self.services_of(&jobs), NAMED)
+            ),
         };
-        format!("no task of the swarm is left on it{but}; {OUTSIDE}")
+        format!("no Swarm task is left on the node{but}; {OUTSIDE}")
     }
 
     /// Returns the tasks to show: those that still stop on the node, then their successors, with the running ones last.
@@ -329,10 +333,10 @@ mod tests {
         use TaskState::{Complete, Pending, Ready, Running, Shutdown};
         let rest = |tasks: &[Given]| observed("drain", tasks, |look| look.describe_rest());
         let job = rest(&[("api", 1, "a", Running, Complete, "")]);
-        assert!(job.starts_with("no task of the swarm is left on it but 1 of jobs"), "{job}");
+        assert!(job.starts_with("no Swarm task is left on the node, except for 1 job task"), "{job}");
         // One waits for the delay of its restart policy, the other never found room.
         let none = rest(&[("api", 1, "a", Ready, Ready, ""), ("pg", 1, "a", Pending, Shutdown, "")]);
-        assert!(none.starts_with("no task of the swarm is left on it;"), "{none}");
+        assert!(none.starts_with("no Swarm task is left on the node;"), "{none}");
     }
 
     #[test]
@@ -360,7 +364,7 @@ mod tests {
             (
                 both[..2].to_vec(),
                 Some((
-                    "the node is empty; 2 of 3 moved tasks run; mq: its replacement has not been created yet",
+                    "the node is empty; 2 of 3 moved tasks running; mq: the replacement task has not been created yet",
                     false,
                 )),
             ),
@@ -373,25 +377,28 @@ mod tests {
             ),
             // A global task that found no room on its node: the engine keeps it in this state.
             (with(&[("pg", 1, "a", Pending, Shutdown, "1 node not available for new tasks")]), None),
-            (with(&[("pg", 1, "a", Running, Shutdown, "")]), Some(("1 task still stops on it: pg, within 10s", false))),
+            (
+                with(&[("pg", 1, "a", Running, Shutdown, "")]),
+                Some(("1 task still stopping on the node: pg, within 10s", false)),
+            ),
             (
                 vec![both[0].clone(), both[2].clone(), ("api", 2, "b", Failed, Shutdown, BEFORE_THE_DRAIN)],
                 Some((
-                    "the node is empty; 2 of 3 moved tasks run; api: its replacement has not been created yet",
+                    "the node is empty; 2 of 3 moved tasks running; api: the replacement task has not been created yet",
                     false,
                 )),
             ),
             (
                 vec![both[0].clone(), both[2].clone(), ("api", 2, "", Pending, Running, no_room)],
                 Some((
-                    "the node is empty; 2 of 3 moved tasks run; api: not planned: no suitable node (insufficient resources on 2 nodes)",
+                    "the node is empty; 2 of 3 moved tasks running; api: not scheduled: no suitable node (insufficient resources on 2 nodes)",
                     true,
                 )),
             ),
             (
                 vec![both[0].clone(), both[2].clone(), ("api", 2, "b", Failed, Shutdown, "task: non-zero exit (1)")],
                 Some((
-                    "the node is empty; 2 of 3 moved tasks run; api: its successors end as failed: task: non-zero exit (1)",
+                    "the node is empty; 2 of 3 moved tasks running; api: the replacement tasks end as failed: task: non-zero exit (1)",
                     true,
                 )),
             ),

@@ -31,8 +31,15 @@ pub struct AssignedNode {
 /// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
 fn send_credentials(scaled: Option<&str>) -> Hint {
     match scaled {
-        Some(name) => Command::Set(name.to_owned(), vec![Flag::SendCredentials]) + " gives it yours; then try again",
-        None => "plan again with " + Flag::SendCredentials + ", so that yours replace the service's",
+        Some(name) => {
+            Command::Set(name.to_owned(), vec![Flag::SendCredentials])
+                + " sends your registry credentials; then try again"
+        }
+        None => {
+            "run the command again with "
+                + Flag::SendCredentials
+                + " to replace the service's registry credentials with yours"
+        }
     }
 }
 
@@ -59,27 +66,28 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode, scaled
     {
         let has = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         return Some(Problem::new(
-            format!("the registry has it for {has}, but {} is {platform}", node.name),
-            "pin an image that is built for its nodes' platform",
+            format!("the image is built for {has}, but {} is {platform}", node.name),
+            "use an image that is built for the nodes' platform",
         ));
     }
     match asked.bare.failed() {
         Some(why) if why.concerns_login() => Some(Problem::new(
-            format!("{host} has it, but requires credentials: the service has none that work"),
+            format!("{host} has the image, but requires credentials, and the service has none that work"),
             send_credentials(scaled),
         )),
         Some(LookupError::NotFound) => Some(Problem::new(
-            format!("{host} has it with the credentials used here, but not without credentials"),
+            format!("{host} has the image, but serves it only with credentials such as yours"),
             send_credentials(scaled),
         )),
         Some(why) => Some(Problem::new(
-            format!("{host} has it, but the engine here cannot get it: {}", why.text()),
-            format!("check the engine's connection to {host}: DNS, network, certificate, `insecure-registries`"),
+            format!("{host} has the image, but the connected Docker daemon cannot reach it: {}", why.text()),
+            format!("check the Docker daemon's connection to {host}: DNS, network, certificate, `insecure-registries`"),
         )),
         None => Some(Problem::new(
-            format!("{host} has it, but the node could not get it"),
+            format!("{host} has the image, but the node could not pull it"),
             format!(
-                "on {}, check the engine's log, the disk, and the connection to {host} (DNS, network, certificate)",
+                "on {}, check the Docker daemon's log, the disk, and the connection to {host} (DNS, network, \
+                 certificate)",
                 node.name
             ),
         )),
@@ -111,14 +119,14 @@ mod tests {
         let lost = || LookupError::Unreachable("connection refused".into());
         for (ours, bare, wanted) in [
             (failed(LookupError::NotFound), Fact::Unknown, "r.example has no `2` of `team/pg`"),
-            (failed(LookupError::NoCredentials), Fact::Unknown, "requires a login, and pinnace has none"),
+            (failed(LookupError::NoCredentials), Fact::Unknown, "requires a login, and pinnace has no credentials"),
             (failed(LookupError::Denied), Fact::Unknown, "refuses the credentials"),
             (failed(lost()), Fact::Unknown, "cannot be reached: connection refused"),
             (failed(LookupError::RateLimited), Fact::Unknown, "is rate-limiting"),
-            (known(&["arm64"]), Fact::Unknown, "has it for linux/arm64, but node-2 is linux/amd64"),
-            (amd(), failed(LookupError::NoCredentials), "requires credentials: the service has none that work"),
-            (amd(), failed(lost()), "the engine here cannot get it: connection refused"),
-            (amd(), amd(), "but the node could not get it"),
+            (known(&["arm64"]), Fact::Unknown, "is built for linux/arm64, but node-2 is linux/amd64"),
+            (amd(), failed(LookupError::NoCredentials), "requires credentials, and the service has none that work"),
+            (amd(), failed(lost()), "the connected Docker daemon cannot reach it: connection refused"),
+            (amd(), amd(), "but the node could not pull it"),
         ] {
             let Problem { why, hint } = cause(&image, &ImageLookups { ours, bare }, &node, None).unwrap();
             assert!(why.contains(wanted) && !hint.is_empty(), "{why}");

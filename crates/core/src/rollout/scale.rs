@@ -121,9 +121,9 @@ mod tests {
         };
         assert_eq!(up(&[(2, Running, Running, 20), (3, Running, Running, 10)]), Convergence::Converged);
         let one = up(&[(2, Running, Running, 20), (3, Starting, Running, 10)]);
-        assert!(waits(&one).0.starts_with("1 of 2 tasks run as planned; the next is starting on a"), "{one:?}");
+        assert!(waits(&one).0.starts_with("1 of 2 tasks ready; the next task is starting on a"), "{one:?}");
         let pending = up(&[(2, Running, Running, 20), (3, Pending, Running, 10)]);
-        assert_eq!(waits(&pending), ("1 of 2 tasks run as planned; the next has no node yet (pending)", true));
+        assert_eq!(waits(&pending), ("1 of 2 tasks ready; the next task has no node yet (pending)", true));
         let failed = up(&[(2, Running, Running, 20), (3, Failed, Shutdown, 10)]);
         assert!(matches!(failed, Convergence::Failed { cause, .. } if cause.why.starts_with("failed on a")));
         // A present task that fails meanwhile is nothing that scaling did, and may be why it is scaled.
@@ -136,11 +136,11 @@ mod tests {
         use TaskState::{Failed, Remove, Running, Shutdown, Starting};
         let same = |_: &mut Vec<Node>, _: &mut Service, _: &mut EditedFieldsState| ();
         let unchosen = verdict((2, 1), &[(1, Running, Running, 900), (2, Running, Running, 900)], same);
-        assert_eq!(waits(&unchosen), ("the engine has not chosen yet which tasks end", false));
+        assert_eq!(waits(&unchosen), ("Docker has not yet chosen which tasks to stop", false));
         let ending = [(1, Running, Running, 900), (2, Running, Remove, 900)];
         assert_eq!(waits(&verdict((2, 1), &ending, same)), ("waiting for the task on b to stop", false));
         let down = verdict((2, 1), &ending, |nodes, _, _| nodes[1].state = NodeState::Down);
-        assert_eq!(waits(&down), ("a task is on b, which does not respond (down): it may still run there", true));
+        assert_eq!(waits(&down), ("a task may still be running on b, which does not respond (down)", true));
         assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), Convergence::Converged);
         assert_eq!(verdict((2, 0), &[], same), Convergence::Converged);
         // What fails anyway does not hold up a stop.

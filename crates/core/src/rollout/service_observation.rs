@@ -157,7 +157,7 @@ impl<'a> ServiceObservation<'a> {
     pub(crate) fn stop_behind_pause(&self) -> Option<Problem> {
         let message = self.message();
         let task = self.new_tasks(|run| run.state == RunState::Stopped).find(|task| message.why.contains(&task.id))?;
-        Some(Problem::new(format!("a new task had to leave {}", self.host(task)), message.hint))
+        Some(Problem::new(format!("Docker removed a new task from {}", self.host(task)), message.hint))
     }
 
     /// Describes a task's failure: state, node and error.
@@ -169,17 +169,19 @@ impl<'a> ServiceObservation<'a> {
             (TaskState::Complete, _) if self.timeline().workload != Workload::Server => {
                 let time = span(monitor_time(&self.service.policy));
                 Problem::new(
-                    format!("it exited with code 0, and within {time} the engine counts that as a failure"),
+                    format!("the task exited with code 0, and Docker treats any exit within {time} as a failure"),
                     format!(
-                        "if its tasks are meant to end, run `docker service update --update-failure-action continue {}` first",
+                        "if the tasks are meant to exit, run `docker service update --update-failure-action continue \
+                         {}` first",
                         quoted(&self.service.name)
                     ),
                 )
             }
             // The engine reports both as `complete`, without an error.
             (TaskState::Complete, _) => Problem::new(
-                "it exited with code 0, but should keep running",
-                "either the engine stopped it for a failed health check, or it ended on its own: check the service's logs and the health check of its spec or image",
+                "the task exited with code 0, but should keep running",
+                "either Docker stopped the task after a failed health check, or it exited on its own: check the \
+                 service's logs and its health check",
             ),
             (_, "") => Problem::new(task.message.as_str(), for_failure(&task.message, &self.service.name)),
             (_, error) => Problem::new(error, for_failure(error, &self.service.name)),
@@ -337,12 +339,12 @@ impl<'a> ServiceObservation<'a> {
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
         let host = self.host(self.interrupted().find(|other| other.id == task.id)?);
         Some(match task.reason() {
-            Reason::ContainerLost => format!("the engine on {host} restarted, which ended a task there"),
-            Reason::Evicted => format!("{host} no longer meets the constraints, which ended a task there"),
+            Reason::ContainerLost => format!("the Docker daemon on {host} restarted, which stopped a task there"),
+            Reason::Evicted => format!("{host} no longer meets the constraints, which stopped a task there"),
             Reason::StartCancelled => {
-                format!("{host} aborted the start of a task (a fault of the engine and not of the image)")
+                format!("{host} aborted the start of a task (a fault of Docker, not of the image)")
             }
-            _ => format!("a task on {host} was killed, possibly because its engine restarted ({})", task.error),
+            _ => format!("a task on {host} was killed, possibly because the Docker daemon restarted ({})", task.error),
         })
     }
 

@@ -43,7 +43,9 @@ pub fn assess_unchanged(
         (state, Some(crash)) if state.is_trouble() && is_down && look.waited >= grace => {
             Convergence::failed(look.describe(crash.task))
         }
-        (HealthState::Paused, None) => Convergence::failed(Problem::new("its rollout is paused", look.message().hint)),
+        (HealthState::Paused, None) => {
+            Convergence::failed(Problem::new("the service's update is paused", look.message().hint))
+        }
         (state @ HealthState::Updating, _) if !step.only_watches() => Convergence::Pending(Wait::Health(state)),
         (_, Some(_)) => Convergence::Pending(Wait::Recovery),
         (state, None) => Convergence::Pending(Wait::Health(state)),

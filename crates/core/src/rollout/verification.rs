@@ -25,9 +25,9 @@ pub enum SiteAnswer {
     #[display("status 200 with an empty page, which had content before the deploy")]
     Emptied,
     /// With the address on another host. A proxy redirects without asking the application.
-    #[display("it redirects to {_0}")]
+    #[display("a redirect to {_0}")]
     LeadsAway(String),
-    #[display("its redirects do not end")]
+    #[display("a redirect loop")]
     RedirectLoop,
     /// With what happened instead.
     #[display("{_0}")]

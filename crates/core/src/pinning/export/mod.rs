@@ -114,7 +114,8 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
         }
         parts
             .extend(Some(PartChange::join(standing_hotfixes(world, group, service))).filter(|words| !words.is_empty()));
-        (!parts.is_empty()).then(|| (service, format!("{} lasts only if {owner} gets it too", parts.join(" · "))))
+        (!parts.is_empty())
+            .then(|| (service, format!("{} will be overwritten unless you also change {owner}", parts.join(" · "))))
     };
     world.members(group).filter_map(temporary).collect()
 }
@@ -128,7 +129,7 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
         return replicas::fix(plan, world);
     }
     if let Some((_, step)) = plan.active().find(|(_, step)| step.labels_node()) {
-        let notes = vec!["a machine that joins the swarm again has no labels".to_owned()];
+        let notes = vec!["a node that rejoins the swarm loses its labels".to_owned()];
         return Some(PermanentFix {
             form: FixFormat::Docker,
             holds: vec![clean(&step.member)],
@@ -205,7 +206,7 @@ impl<'a> FixInput<'a> {
         let by_tag: Vec<_> = kept.iter().filter(|kept| !kept.by_manifest && kept.image.digest.is_none()).collect();
         if !by_tag.is_empty() {
             let names = by_tag.iter().map(|kept| clean(&kept.service.name)).collect::<Vec<_>>().join(", ");
-            notes.push(format!("tag only, and a tag may move: {names}"));
+            notes.push(format!("no digest, so the tag may later point to a different image: {names}"));
         }
         let form = FixFormat::of(self.group);
         let (text, holds, more) = match form {
@@ -220,7 +221,7 @@ impl<'a> FixInput<'a> {
         let source = match fix.form {
             FixFormat::PgedgeApi => "the database's spec",
             FixFormat::StackFile => "the stack file",
-            FixFormat::Docker => "what deploys it",
+            FixFormat::Docker => "whatever deploys the service",
         };
         // JSON has no comments.
         let takes_comments = fix.form != FixFormat::PgedgeApi || fix.text.is_empty();
@@ -518,7 +519,11 @@ mod tests {
         let (_, _, notes) = of_database(&format!("[node.n1]\nimage = '{CUSTOM}'\n"), "");
         assert!(notes.iter().any(|note| note.contains("replace all of the database's")), "{notes:?}");
         let (_, _, notes) = of_database(&format!("image = '{PG}:unheard-of'\n"), "");
-        assert!(notes[0].starts_with("tag only, and a tag may move: pg-n1-a, pg-n1-b, pg-n2-c"), "{notes:?}");
+        assert!(
+            notes[0]
+                .starts_with("no digest, so the tag may later point to a different image: pg-n1-a, pg-n1-b, pg-n2-c"),
+            "{notes:?}"
+        );
         let (_, _, notes) = of_database(&format!("image = '{CUSTOM}'\n[node.n1]\nimage = 'r.io/A:1'\n"), "");
         assert_eq!(notes[0], "left out (not a valid image reference): pg-n1-a, pg-n1-b");
     }
@@ -528,7 +533,7 @@ mod tests {
         for (doc, before) in [("", format!("image = '{CUSTOM}'")), ("image = 'manifest'", String::new())] {
             let (spec, holds, notes) = of_database(doc, &before);
             assert_eq!((spec, holds), (json!({ "postgres_version": "17.9", "spock_version": "5" }), vec![]), "{doc}");
-            let told = format!("the manifest here names {}", at(RUNS, 'a'));
+            let told = format!("pinnace's manifest has {}", at(RUNS, 'a'));
             assert!(notes[0].starts_with("n1 has no image in the spec") && notes[0].ends_with(&told), "{notes:?}");
         }
     }
@@ -543,7 +548,10 @@ mod tests {
         assert_eq!((fix.form, fix.text), (FixFormat::StackFile, wanted));
         assert_eq!(
             (fix.holds, fix.notes),
-            (vec!["api".into(), "on".into()], vec!["tag only, and a tag may move: shop_on".into()])
+            (
+                vec!["api".into(), "on".into()],
+                vec!["no digest, so the tag may later point to a different image: shop_on".into()]
+            )
         );
         for (text, wanted) in
             [("a", "a"), ("10.0.0.1:5000/a:1", "\"10.0.0.1:5000/a:1\""), ("No", "\"No\""), ("a b", "\"a b\"")]

@@ -87,7 +87,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         if !instances(source).all(|service| member_of(service) != name || is_alike(service)) {
             let name = clean(&name);
             notes.push(format!(
-                "{name} left out: its instances should run different images, and pgEdge has one per db node"
+                "{name} left out: its instances are pinned to different images, but pgEdge allows one per db node"
             ));
             continue;
         }
@@ -113,7 +113,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
             holds.push(clean(&member.name));
         } else if member.by_manifest {
             notes.push(format!(
-                "{} has no image in the spec: the control plane uses its own manifest; the manifest here names {}",
+                "{} has no image in the spec, so the control plane uses its own manifest; pinnace's manifest has {}",
                 clean(&member.name),
                 clean(member.image)
             ));
@@ -131,7 +131,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         if let Some(known) = spec.services.iter().find(|known| known.service_id == id) {
             if known.orchestrator_opts.swarm.image != one.image.text {
                 let name = clean(&one.service.name);
-                notes.push(format!("{name} left out: pgEdge has one image for all of {}", clean(id)));
+                notes.push(format!("{name} left out: pgEdge allows one image for all instances of {}", clean(id)));
             }
             continue;
         }
@@ -145,7 +145,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         );
     } else if spec.orchestrator_opts.is_some() {
         notes.push(
-            "a db node with orchestrator_opts in the spec ignores the database's: name the image there".to_owned(),
+            "a db node with its own orchestrator_opts ignores the database's: set the image there too".to_owned(),
         );
     }
     let empty = spec.orchestrator_opts.is_none()
@@ -158,18 +158,20 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
     let nodes: BTreeSet<String> = instances(source).map(member_of).collect();
     let nodes = clean(&Vec::from_iter(nodes).join(", "));
     notes.extend([
-        "do not post this part alone: the API replaces the whole spec, and deletes each db node and service that is left out"
+        "do not send this fragment alone: the API replaces the whole spec, and deletes every db node and service that \
+         is left out"
             .to_owned(),
-        "it needs control plane 0.10.0-rc.1 or later (`GET /v1/version`): 0.9.0 accepts the image and ignores it".to_owned(),
+        "requires control plane 0.10.0-rc.1 or later (`GET /v1/version`): 0.9.0 accepts the image but ignores it"
+            .to_owned(),
         format!(
-            "get the current `spec` (`GET {path}`), merge these fields into it, matching nodes by `name` and services by \
-             `service_id`, and post all of it (`POST {path}`), with every db node (seen here: {nodes}) and its `tenant_id`, if any"
+            "get the current `spec` (`GET {path}`), merge these fields into it, matching nodes by `name` and services \
+             by `service_id`, and send the whole spec (`POST {path}`), with every db node (seen here: {nodes}) and \
+             the `tenant_id`, if any"
         ),
     ]);
     if source.world.members(source.group).any(|service| !is_postgres(service)) {
         notes.push(
-            "the spec that you get lacks the secrets in its services' `config`: add them again before you post"
-                .to_owned(),
+            "the API omits the secrets in each service's `config`: add them again before you send the spec".to_owned(),
         );
     }
 

@@ -85,7 +85,7 @@ fn entry<'a>(
         }
     };
     if name.len() + value.len() + 2 > LONGEST || value.contains('\0') {
-        return Err("a variable has at most 128 KiB, and no zero byte".to_owned());
+        return Err("a variable is limited to 128 KiB, and cannot contain NUL".to_owned());
     }
     variables.insert(name.to_owned(), value);
     Ok(rest)
@@ -121,12 +121,12 @@ fn expanded(
     let mut value = String::new();
     while let Some((before, after)) = text.split_once('$') {
         if depth > DEEPEST || value.len() > LONGEST {
-            return Err(format!("a value has at most 128 KiB, and {DEEPEST} defaults within each other"));
+            return Err(format!("a value is limited to 128 KiB and {DEEPEST} nested defaults"));
         }
         value.push_str(before);
         let inner;
         (inner, text) = match after.strip_prefix('{') {
-            Some(braced) => closed(braced).ok_or("a `${` has no `}`")?,
+            Some(braced) => closed(braced).ok_or("a `${` has no closing `}`")?,
             None if after.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_') => {
                 after.split_at(name_end(after))
             }
@@ -149,7 +149,7 @@ fn expanded(
             (None | Some('+'), None) => String::new(),
             (None | Some('-' | '?'), Some(set)) => set,
             (Some('?'), None) => return Err(format!("the variable {name} is not set")),
-            _ => return Err("a `${…}` is malformed; single quotes keep a `$`".to_owned()),
+            _ => return Err("a `${…}` is malformed; use single quotes for a literal `$`".to_owned()),
         };
     }
     Ok(value + text)

@@ -65,8 +65,7 @@ impl Tree {
                 Event::MappingStart { anchor_id, .. } => (Node::Map(BTreeMap::new()), anchor_id),
                 Event::SequenceStart { anchor_id, .. } => (Node::List(Vec::new()), anchor_id),
                 Event::Alias { anchor_id, .. } => {
-                    let named =
-                        *anchors.get(&anchor_id).ok_or_else(|| format!("line {line}: the anchor is not known"))?;
+                    let named = *anchors.get(&anchor_id).ok_or_else(|| format!("line {line}: unknown anchor"))?;
                     if !is_image {
                         tree.used_otherwise.insert(named);
                     }
@@ -108,7 +107,7 @@ impl Tree {
             _ => match &self.nodes[node] {
                 // YAML's own limit for a key. Through aliases, a longer one would be copied without bounds.
                 Node::Text { value, .. } if value.len() <= 1024 => parent.key = Some((value.clone(), line)),
-                _ => return Err(format!("line {line}: a key has to be a short text")),
+                _ => return Err(format!("line {line}: a key must be a string of at most 1024 bytes")),
             },
         }
         Ok(())

@@ -31,7 +31,7 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
     while let Some((before, after)) = text.split_once('$') {
         all.push(Part::Text(before));
         let (inner, rest) = match after.strip_prefix('{') {
-            Some(braced) => braced.split_once('}').ok_or("a `${` has no `}`")?,
+            Some(braced) => braced.split_once('}').ok_or("a `${` has no closing `}`")?,
             None if after.starts_with('$') => {
                 all.push(Part::Text("$"));
                 text = &after[1..];
@@ -49,17 +49,17 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
         };
         let (name, rule) = inner.split_at(name_end(inner));
         if !name.starts_with(|first: char| !first.is_ascii_digit()) || !(rule.is_empty() || starts_with_rule(rule)) {
-            return Err(format!("`${{{inner}}}` is not a variable that `docker stack deploy` knows"));
+            return Err(format!("`${{{inner}}}` is not a variable syntax that `docker stack deploy` supports"));
         }
         if rule.contains("${") {
-            return Err(format!("Docker replaces no variable within the default of {name}"));
+            return Err(format!("Docker does not expand variables inside the default value of {name}"));
         }
         // Docker looks for these in this order, anywhere within the braces.
         if let Some(sign) = [":-", "-"].into_iter().find(|sign| rule.contains(sign))
             && !rule.starts_with(sign)
         {
             return Err(format!(
-                "Docker ignores {name} in `${{{inner}}}`, and takes what follows the `{sign}`: remove that"
+                "Docker ignores {name} in `${{{inner}}}`, and uses the text after the `{sign}`: remove that part"
             ));
         }
         all.push(Part::Variable(name, rule));

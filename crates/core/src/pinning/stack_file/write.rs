@@ -55,18 +55,18 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
             if present.as_ref().is_ok_and(|has| is_equivalent(has, image)) {
                 continue;
             }
-            let own = format!("give it a line of its own, `image: {image}`");
+            let own = format!("give the service its own line, `image: {image}`");
             let todo = if line.is_aliased {
                 format!("the anchor in line {at} is used elsewhere too: {own}")
             } else if !is_agreed && let Some(other) = line.services.iter().find(|other| *other != service) {
                 let more = if line.services.len() > 2 { " and others" } else { "" };
-                format!("it shares line {at} with {other}{more}: {own}")
+                format!("the service shares line {at} with {other}{more}: {own}")
             } else if let Some(value) = with_same_variables(&line.text, image, variables) {
                 if let Some(bytes) = &line.bytes {
                     edit = Some((bytes, value));
                     continue;
                 }
-                format!("the value in line {at} is not written in one piece: set it to {image}")
+                format!("the value in line {at} cannot be edited automatically: set it to {image}")
             } else if let Some(need) = assignment(&line.text, image, variables) {
                 let Assignment { name, value } = need;
                 let uses = file.variable_uses.get(name).map_or(&[][..], Vec::as_slice);
@@ -94,7 +94,7 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
     written.text.push_str(&text[done..]);
     let with_image: BTreeSet<&String> = file.images.iter().flat_map(|line| &line.services).collect();
     for (service, image) in images.iter().filter(|(service, _)| !with_image.contains(service)) {
-        let todo = format!("the file gives it no image: set `image: {image}` where it is defined");
+        let todo = format!("the file has no image for this service: set `image: {image}` where the service is defined");
         written.left.push(LeftLine { service: service.clone(), todo });
     }
     written.left.sort_by(|a, b| a.service.cmp(&b.service));
@@ -186,15 +186,15 @@ mod tests {
     fn what_others_share_is_left_with_what_to_do() {
         let shared = "x: &x\n  image: app:1\nservices:\n  a: *x\n  b:\n    <<: *x\n";
         for (text, todo) in [
-            (shared, "it shares line 2 with b"),
+            (shared, "the service shares line 2 with b"),
             (
                 "services:\n  a:\n    image: &i app:1\n    labels: {built: *i}\n",
                 "the anchor in line 3 is used elsewhere",
             ),
             ("services:\n  a:\n    image: ${REG}/app:${TAG:-1}\n", "line 3 uses a variable: set TAG=2"),
             ("services:\n  a:\n    image: other.io/app:$TAG\n", "write `image: r.io/app:2` instead"),
-            ("services:\n  a:\n    image: \"app\\x3a1\"\n", "not written in one piece"),
-            ("services:\n  a: &a\n    <<: *a\n", "the file gives it no image"),
+            ("services:\n  a:\n    image: \"app\\x3a1\"\n", "cannot be edited automatically"),
+            ("services:\n  a: &a\n    <<: *a\n", "the file has no image for this service"),
         ] {
             let done = written(text, &[("a", "r.io/app:2")]);
             assert!(done.text == text && done.left[0].todo.contains(todo), "{done:?}");

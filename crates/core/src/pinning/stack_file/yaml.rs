@@ -34,7 +34,7 @@ pub(crate) struct ImageLine {
 /// # Errors
 /// What is wrong with the text, and where.
 pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
-    services(whole)?.ok_or_else(|| "it has no `services` in its first document, so it is not a stack file".to_owned())
+    services(whole)?.ok_or_else(|| "not a stack file: the first YAML document has no `services`".to_owned())
 }
 
 /// Reads one of several files, which need not have any service.

@@ -70,37 +70,34 @@ impl PlannedGate {
     pub(super) fn describe(&self, step: &Step) -> Option<String> {
         match self {
             Self::Patroni(rule) if rule.switches_over && step.via().is_some() => {
-                Some("the control plane switches the primary over; writes pause briefly".to_owned())
+                Some("the control plane performs a switchover; writes pause briefly".to_owned())
             }
             Self::Backup(Backup { timeout_seconds }) => Some(format!(
-                "back up {} first: its `{BACKUP_LABEL}` command gets {}, by exec or in a helper service",
+                "back up {} first with its `{BACKUP_LABEL}` command (timeout {})",
                 step.short_name(),
                 span(Duration::from_secs(*timeout_seconds))
             )),
-            Self::Cancel(_) => Some("cancel the control plane's task, and wait until it has ended".to_owned()),
+            Self::Cancel(_) => Some("cancel the control plane's task, and wait for it to end".to_owned()),
             Self::Patroni(rule) if rule.switches_over => {
                 let name =
                     rule.cluster.iter().find(|member| member.id == rule.service).map(|member| clean(&member.member));
                 let watch = if step.tries_build() {
-                    format!("; watch the new one for {}", span(NEW_PRIMARY))
+                    format!("; watch the new primary for {}", span(NEW_PRIMARY))
                 } else {
                     String::new()
                 };
-                Some(format!("switch the primary over from {}; writes pause briefly{watch}", name.unwrap_or_default()))
+                Some(format!("switch over from {} to a replica; writes pause briefly{watch}", name.unwrap_or_default()))
             }
-            Self::Leader { leader } => Some(format!(
-                "wait until {} leads again; Patroni is asked by exec or a helper service",
-                clean(&leader.member)
-            )),
+            Self::Leader { leader } => Some(format!("wait until {} is the primary again", clean(&leader.member))),
             Self::Probe(probe) if step.canary().is_none() => {
-                Some(format!("probe {probe} of each new task, after the update"))
+                Some(format!("probe {probe} on each new task after the update"))
             }
             Self::Canary(Canary { tasks, release_after }) => {
                 let probe = step.probe().map(|probe| format!(", probe {probe}")).unwrap_or_default();
                 let then = match release_after.map(Duration::from_secs) {
-                    None => "then it holds until you decide".to_owned(),
-                    Some(Duration::ZERO) => "the rest follows if it passes".to_owned(),
-                    Some(time) => format!("the rest follows after {} if nothing failed", span(time)),
+                    None => "the update then waits for your decision".to_owned(),
+                    Some(Duration::ZERO) => "the rest follow if the canary passes".to_owned(),
+                    Some(time) => format!("the rest follow after {} if nothing fails", span(time)),
                 };
                 Some(format!("canary: {tasks} of {} tasks first{probe}; {then}", step.effect.restarts))
             }
@@ -185,31 +182,31 @@ impl Step {
 pub enum GateWait {
     #[display("pulling on {}; {} of {all} done", join_names(open, 4), all - open.len())]
     Pulls { open: Vec<String>, all: usize },
-    #[display("its backup command is running")]
+    #[display("the backup command is running")]
     Backup,
     /// What a cluster lacks, as its members say.
     #[display("{_0}")]
     Cluster(String),
-    #[display("its turn in the control plane's task")]
+    #[display("waiting for its turn in the control plane's task")]
     Turn,
-    #[display("ready; the control plane's task goes on")]
+    #[display("ready; the control plane's task continues")]
     RestOfTask,
     #[display("switchover from {from} to {to}")]
     Switchover { from: String, to: String },
     #[display("watching the new primary {member} for {}", span(*time))]
     NewPrimary { member: String, time: Duration },
     /// `is_undecided` is set if the old tasks give the same answer.
-    #[display("probe {probe} of a new task: {answer}")]
+    #[display("probe {probe} on a new task: {answer}")]
     Probe { probe: Probe, answer: ProbeAnswer, is_undecided: bool },
     #[display("the probe cannot run: {error}")]
     ProbeNotAsked { error: String },
-    #[display("waiting for the old task on {host} to stop: both would write to its database")]
+    #[display("waiting for the old task on {host} to stop, so that two servers do not share the data")]
     OldServer { host: String },
-    #[display("two servers run on one database; waiting for the old task on {host} to stop")]
+    #[display("two database servers are using the same data; waiting for the old task on {host} to stop")]
     TwoServers { host: String },
-    #[display("an earlier run of the job has not ended, and a write would stop it")]
+    #[display("an earlier run of the job is still active, and an update would stop it")]
     EarlierRun,
-    #[display("it is still starting and may be migrating, so it goes back only afterwards")]
+    #[display("still starting, and may be migrating data; the rollback waits for that")]
     FirstStart,
     /// What a site lacks.
     #[display("{_0}")]

@@ -364,9 +364,11 @@ impl Step {
             // Each restart of a database is a risk of its own.
             Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member has rejoined its cluster"),
             Inverse::Restore if self.is_member() => {
-                Inverse::OnOrder("each restart of a member is a risk to its cluster")
+                Inverse::OnOrder("restarting a member again would put its cluster at risk")
             }
-            Inverse::Restore if self.via().is_some() => Inverse::OnOrder("the control plane has finished it"),
+            Inverse::Restore if self.via().is_some() => {
+                Inverse::OnOrder("the control plane has already completed the update")
+            }
             inverse => inverse,
         }
     }
@@ -562,19 +564,18 @@ pub struct TaskImpact {
 }
 
 impl TaskImpact {
-    /// Describes the effect in a few words: `1 restarts, 2 stay`.
+    /// Describes the effect in a few words: `1 task restarts, 2 keep running`.
     pub fn describe(self) -> String {
         let Self { restarts, stays, starts, ends, .. } = self;
         if restarts + stays + starts + ends == 0 {
-            return "no task runs".to_owned();
+            return "no task is running".to_owned();
         }
-        let parts = [(restarts, "restarts"), (starts, "start"), (ends, "end")];
-        let mut parts: Vec<String> =
-            parts.into_iter().filter(|(count, _)| *count > 0).map(|(count, verb)| format!("{count} {verb}")).collect();
-        if parts.is_empty() {
-            parts.push("0 restarts".to_owned());
+        let moves = if restarts + starts + ends == 0 { "no task restarts".to_owned() } else { self.moves() };
+        match stays {
+            0 => moves,
+            1 => format!("{moves}, 1 keeps running"),
+            _ => format!("{moves}, {stays} keep running"),
         }
-        format!("{}{}, {stays} stay", self.at_most(), parts.join(", "))
     }
 
     /// Describes only the tasks that do not stay: `3 tasks restart, 1 starts`.

@@ -99,15 +99,17 @@ impl ObjectStep {
                 "new service".to_owned(),
                 clean(&ImageRef::parse(image).map_or_else(|_| image.clone(), |image| image.short(true))),
             ),
-            Self::Login { .. } => ("login".to_owned(), "yours is sent".to_owned()),
-            Self::Finish { .. } => ("update".to_owned(), "paused, and now continues".to_owned()),
-            Self::RemoveService { makes_way_for: None, .. } => ("removed".to_owned(), "once the rest works".to_owned()),
-            Self::RemoveService { makes_way_for: Some(taker), .. } => {
-                ("removed".to_owned(), clean(&format!("before {taker} starts, which takes its port")))
+            Self::Login { .. } => ("login".to_owned(), "your registry credentials are sent".to_owned()),
+            Self::Finish { .. } => ("update".to_owned(), "paused; will be resumed".to_owned()),
+            Self::RemoveService { makes_way_for: None, .. } => {
+                ("removed".to_owned(), "after the other services work".to_owned())
             }
-            Self::Verify => ("asked".to_owned(), "once the old tasks are gone".to_owned()),
+            Self::RemoveService { makes_way_for: Some(taker), .. } => {
+                ("removed".to_owned(), clean(&format!("before {taker} starts, which needs its port")))
+            }
+            Self::Verify => ("checked".to_owned(), "after the old tasks have stopped".to_owned()),
             Self::Watch { reason: WatchReason::Client, .. } => {
-                ("unchanged".to_owned(), "and must still work".to_owned())
+                ("unchanged".to_owned(), "must still work afterwards".to_owned())
             }
             Self::Watch { reason: WatchReason::Unproven, .. } => {
                 ("unchanged".to_owned(), "not known to work yet, so the deploy waits for it".to_owned())
@@ -143,12 +145,12 @@ impl Describe for ObjectStep {
         let (from, to) = match self {
             Self::Create { .. } => ("none", self.row().word),
             Self::CreateService { image, .. } => ("none", name(image)),
-            Self::Relabel { .. } => ("its labels", "those of the file".to_owned()),
-            Self::Login { .. } => ("its login", "the operator's".to_owned()),
+            Self::Relabel { .. } => ("old labels", "the file's labels".to_owned()),
+            Self::Login { .. } => ("old credentials", "your credentials".to_owned()),
             Self::Finish { .. } => ("paused", "finished".to_owned()),
             Self::RemoveService { .. } => ("in the stack", "removed".to_owned()),
             Self::Watch { .. } => ("unchanged", "working".to_owned()),
-            Self::Verify => ("not asked", "verified".to_owned()),
+            Self::Verify => ("not checked", "verified".to_owned()),
         };
         Values { from: from.to_owned(), to }
     }

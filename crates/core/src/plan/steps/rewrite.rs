@@ -82,7 +82,7 @@ impl PartChange {
             (None, PartEdit::Added) => "added",
             (None, PartEdit::Changed) => "changed",
             (None, PartEdit::Removed) => "removed",
-            (None, PartEdit::Reordered) => "in another order",
+            (None, PartEdit::Reordered) => "reordered",
         };
         clean(format!("{} {what}", self.key.name).trim_start())
     }

@@ -27,7 +27,7 @@ impl Describe for UnknownStep {
     }
 
     fn inverse(&self) -> Inverse {
-        Inverse::OnOrder("only a newer pinnace knows this step")
+        Inverse::OnOrder("this step needs a newer version of pinnace")
     }
 
     fn command(&self, _: &Step) -> String {

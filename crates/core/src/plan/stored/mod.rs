@@ -301,7 +301,7 @@ impl TryFrom<Unit> for Step {
         let only = |edits: Vec<SpecEdit>| {
             <[SpecEdit; 1]>::try_from(edits)
                 .map(|[edit]| edit)
-                .map_err(|_| "a unit for a node or for replicas has one edit")
+                .map_err(|_| "a node or scale step must have exactly one edit")
         };
         let kind = match unit.object {
             _ if let Some(object) = unit.operation => StepKind::Object(object),
@@ -341,7 +341,7 @@ impl TryFrom<Unit> for Step {
         let kind = match (kind, unit.control_plane) {
             (kind, None) => kind,
             (StepKind::Image(image), Some(request)) => StepKind::ControlPlane(DelegatedStep { request, image }),
-            _ => return Err("only a unit for an image has a request to the control plane"),
+            _ => return Err("only an image step can have a control plane request"),
         };
         let form = match (&unit.kind, &unit.gates) {
             (_, Some(_)) => StepForm::Gated,
@@ -360,7 +360,7 @@ impl TryFrom<Unit> for Step {
         step.add_gates(unit.care.probe.map(PlannedGate::Probe));
         step.add_gates(unit.care.canary.map(PlannedGate::Canary));
         if unit.kind != tag(&step) {
-            return Err("a unit has the keys of another kind than it names");
+            return Err("a step's keys do not match its kind");
         }
         Ok(step)
     }

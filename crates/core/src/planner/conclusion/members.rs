@@ -21,9 +21,13 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         if input.group.kind != GroupKind::Database {
             draft.findings.extend(unwatched_members(input, &members));
         } else if members.iter().any(|(_, member)| MemberRole::of(member) == MemberRole::Unknown) {
-            let finding = input.finding(Severity::Info, Code::RolesUnknown, "the primary instance is not known");
+            let finding = input.finding(
+                Severity::Info,
+                Code::RolesUnknown,
+                "pinnace does not know which instance is the primary",
+            );
             let label = format!("set the service label `{ROLE}` to `primary` or `replica`");
-            let hint = "move the primary to the end (" + Flag::Order + format!("), or {label}");
+            let hint = "restart the primary last (" + Flag::Order + format!("), or {label}");
             draft.findings.push(finding.hint(hint));
         }
     }
@@ -36,21 +40,22 @@ fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Optio
     let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
     let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
     let unknown = if has_labels {
-        "their roles are known from labels only, and their replication is unknown"
+        "their roles come from labels only, and pinnace cannot check their replication"
     } else {
-        "their roles and their replication are unknown"
+        "pinnace does not know their roles, and cannot check their replication"
     };
     let checks: Vec<Option<bool>> = members.iter().map(|(step, one)| has_health_check(input, step, one)).collect();
     let health = match checks.iter().filter(|check| **check == Some(false)).count() {
-        0 if checks.contains(&None) => "; no health check is known, so a member counts as up once it starts",
+        0 if checks.contains(&None) => "; with no known health check, a member counts as ready as soon as it starts",
         0 => "",
-        all if all == checks.len() => "; they have no health check, so a member counts as up once it starts",
-        _ => "; some have no health check, and count as up once they start",
+        all if all == checks.len() => "; with no health check, a member counts as ready as soon as it starts",
+        _ => "; those without a health check count as ready as soon as they start",
     };
-    let message = format!("they seem to be members of one database: {unknown}{health}");
-    let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
-    let hint = "pause after each ("
+    let message = format!("these services seem to form one database cluster: {unknown}{health}");
+    let label =
+        if has_labels { String::new() } else { format!("; label the primary `{ROLE}=primary` to restart it last") };
+    let hint = "pause after each member ("
         + Flag::Step
-        + format!(") until it has caught up, or let `{READY_LABEL}` check that{label}");
+        + format!(") until it has caught up, or set a `{READY_LABEL}` command to check that{label}");
     Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
 }

@@ -91,16 +91,18 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     {
         let message = match input.kind {
             _ if input.proposal.is_some_and(|proposal| !proposal.kept_secrets.is_empty()) => {
-                "nothing to do, as far as the swarm can be read"
+                "nothing to do, unless a secret has changed (secrets cannot be read)"
             }
             _ if !input.options.left_out.is_empty() => "nothing to do: every step is left out",
             _ if input.restores_release() => "nothing to do: the swarm matches this release",
             _ if input.deploys_file() => "nothing to do: the swarm matches the file",
-            _ if input.proposal.is_some() => "nothing to do: the service already has that",
-            PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
-            PlanKind::Rollback if draft.steps.iter().any(|step| !step.parts().is_empty()) => "no part is selected",
+            _ if input.proposal.is_some() => "nothing to do: the service already has these settings",
+            PlanKind::Redeploy => "no task to restart: all selected services are stopped",
+            PlanKind::Rollback if draft.steps.iter().any(|step| !step.parts().is_empty()) => {
+                "nothing is selected to roll back"
+            }
             PlanKind::Rollback => "nothing to do: the services already have their earlier images",
-            _ => "nothing to do: no pin differs from the pins in force",
+            _ => "nothing to do: the pins are unchanged",
         };
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
     }

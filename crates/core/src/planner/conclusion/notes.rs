@@ -379,8 +379,8 @@ mod tests {
             step.notes.into_iter().find(|note| note.code == "task-downtime").map(|note| note.text).unwrap_or_default()
         };
         // It may have been pending for most of the ten minutes since its creation.
-        assert_eq!(away(TaskState::Running, 5), "downtime: a stop of ≤ 10s, a pull, unless cached, and the start");
+        assert_eq!(away(TaskState::Running, 5), "downtime: up to 10s to stop, then a pull if not cached, then startup");
         away(TaskState::Starting, 42);
-        assert!(away(TaskState::Running, 5).ends_with("and the start, last time 37s"));
+        assert!(away(TaskState::Running, 5).ends_with("then startup (37s last time)"));
     }
 }

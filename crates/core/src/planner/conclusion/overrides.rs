@@ -51,9 +51,9 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     const OF_POLICIES: [Code; 2] = [Code::DatabaseStartFirst, Code::DangerousPolicy];
     for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
         let name = finding.services.first().cloned().unwrap_or_default();
-        finding.hint = "the release has this policy; "
+        finding.hint = "this update policy comes from the release; "
             + Command::Revisions(name.clone())
-            + " lists revisions to restore without it";
+            + " lists other revisions that you can restore";
         finding.shared_hint = None;
     }
     let has_difference = |proposed: &ProposedService| proposed.fate != ServiceFate::Unchanged;
@@ -63,7 +63,11 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
         findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
         findings.push(
             input
-                .finding(Severity::Info, Code::WillBeOverwritten, "the next `docker stack deploy` undoes this")
+                .finding(
+                    Severity::Info,
+                    Code::WillBeOverwritten,
+                    "the next `docker stack deploy` will undo this change",
+                )
                 .hint(Hint::permanent_fix(&input.group.name) + " what to change in the stack file"),
         );
     }
@@ -72,20 +76,23 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
 /// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
 fn fit_to_file(findings: &mut Vec<Finding>) {
     const REMEDIES: [(Code, &str); 6] = [
-        (Code::DatabaseStartFirst, "write `order: stop-first` under its `update_config` and `rollback_config`"),
-        (Code::DangerousPolicy, "write `parallelism: 1` and `failure_action: pause` under its `update_config`"),
-        (Code::NoNodeFits, "correct its `placement` in the file, or give a node what it asks for"),
+        (Code::DatabaseStartFirst, "set `order: stop-first` under the service's `update_config` and `rollback_config`"),
+        (Code::DangerousPolicy, "set `parallelism: 1` and `failure_action: pause` under the service's `update_config`"),
+        (Code::NoNodeFits, "correct the service's `placement` in the file, or make a node meet its requirements"),
         (
             Code::NoRoom,
-            "ask for fewer replicas or resources in the file; unlike `order: start-first`, `stop-first` needs no room for a further task",
+            "reduce the replicas or reservations in the file, or use `order: stop-first`, which needs no room for an \
+             extra task",
         ),
         (
             Code::DataStays,
-            "keep it on its node with a constraint in the file, or add `pinnace.data: shared` to its `deploy.labels` if all nodes see that storage",
+            "add a constraint that keeps the service on its node, or add `pinnace.data: shared` to its \
+             `deploy.labels` if all nodes share that storage",
         ),
         (
             Code::DataEnds,
-            "save any data that it has, and give it a volume; if the data is disposable, add `pinnace.data: disposable` to its `deploy.labels`",
+            "save the service's data and give it a volume; if the data is disposable, add `pinnace.data: disposable` \
+             to its `deploy.labels`",
         ),
     ];
     // A file changes a job in order to run it, which its row says.

@@ -40,7 +40,7 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
         && draft.accepts.is_empty()
         && draft.wants.is_empty()
     {
-        let message = "nothing to do: every pinned service has the image of its pin";
+        let message = "nothing to do: every pinned service has its pinned image";
         let hint = "edit the pins to change an image";
         return draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message).hint(hint));
     }

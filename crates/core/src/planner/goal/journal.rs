@@ -11,7 +11,7 @@ use crate::world::World;
 
 pub(super) fn require_journal(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if let Some(fault) = input.world.journal_fault() {
-        let message = format!("changes and pins are not known: {}", clean(&fault.why));
+        let message = format!("the journal of changes and pins cannot be read: {}", clean(&fault.why));
         draft.findings.push(input.finding(Severity::Error, Code::JournalUnreadable, message).hint(clean(&fault.hint)));
     } else if !input.world.knows_journal() {
         draft.wants.insert(FactQuery::Journal);
@@ -33,19 +33,20 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
     };
     let repair = format!("the plan starts without pins; {}", Command::ShowJournalRepair);
     let hint = match unreadable {
-        Some(record) if record.is_newer => {
-            "update this pinnace: it does not touch the entries of a newer one".to_owned()
-        }
+        Some(record) if record.is_newer => "upgrade pinnace: a newer version wrote this entry".to_owned(),
         Some(record) => {
-            format!("{repair} shows what can be done; `docker config rm {}` removes the record", clean(&record.config))
+            format!(
+                "{repair} shows the possible repairs; `docker config rm {}` removes the record",
+                clean(&record.config)
+            )
         }
-        None => format!("{repair} writes the record again if this machine has it"),
+        None => format!("{repair} restores the record if this machine has a copy"),
     };
     // Edited pins would replace pins that nobody could read; a way back must not wait for that.
     let severity =
         if unreadable.is_some() && input.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
     let change = entry.ticket.name();
-    let message = format!("the pins in force are not known: the record of change {change} {problem}");
+    let message = format!("the current pins are unknown: the record of change {change} {problem}");
     let finding = input.finding(severity, Code::RecordUnreadable, message).hint(hint);
     Some(finding.on(input.members().map(|service| service.name.clone())))
 }

@@ -19,7 +19,7 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let releases = input.world.releases(input.group);
     let failure = releases.failure.iter().map(|why| format!("the releases cannot be read: {why}"));
     for message in failure.chain(releases.skipped.iter().take(3).map(ToString::to_string)) {
-        let hint = Command::Releases(Some(input.group.to_string())) + " lists all of them";
+        let hint = Command::Releases(Some(input.group.to_string())) + " lists all releases";
         draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
     }
 }
@@ -36,7 +36,7 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
     let name = if let Scope::Service(name) = scope { name.clone() } else { input.group.to_string() };
     let hint = match input.world.releases(input.group).last_with(scope) {
-        Some(release) => Command::restore(&name, release.number) + " brings it back",
+        Some(release) => Command::restore(&name, release.number) + " restores it",
         None => "deploy it again" + keep_copies(input.world),
     };
     draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));

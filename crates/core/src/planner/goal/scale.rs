@@ -61,10 +61,11 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
         let Some(now) = scalable(draft, service) else { continue };
         if now != before && now != after {
             let message = format!(
-                "it has {} now, not the {after} that this change set: another tool or a later change set them",
+                "the service now has {}, not the {after} that this change set; another tool or a later change has \
+                 scaled it",
                 counted_replicas(now)
             );
-            let hint = Command::Scale(service.name.clone(), before) + " sets the number anyway";
+            let hint = Command::Scale(service.name.clone(), before) + " scales it anyway";
             let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
             draft.findings.push(found.about(&[service], world));
         }
@@ -83,7 +84,7 @@ fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
     let ServiceMode::Replicated(now) = service.mode else {
         let why = forbids_scaling(service).unwrap_or("it has no replica count");
         let message = format!("{} cannot be scaled: {why}", clean(&service.name));
-        let hint = "leave it out";
+        let hint = "leave this service out";
         draft.findings.push(Finding::new(Severity::Error, Code::NotScalable, member_of(service), message).hint(hint));
         return None;
     };
@@ -119,7 +120,7 @@ fn set_replicas<'a>(
 ) {
     let NewNumber { value, count, action, reason } = to;
     if count == now {
-        let message = format!("nothing to do: it has {} already", counted_replicas(now));
+        let message = format!("nothing to do: the service already has {}", counted_replicas(now));
         draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
     }
     draft.want_history(input, service);
@@ -175,8 +176,8 @@ fn growth<'a>(
     let (nodes, warning) = replicas::place(service, added, world, loads);
     draft.findings.extend(warning.map(|warning| warning.about(&[service], world)));
     if draft.is_image_gone(input, service) {
-        let message = "its image cannot be pulled any more: a new task starts only where it is cached";
-        let hint = "push the image again, or change to one that exists";
+        let message = "the image can no longer be pulled, so new tasks only start on nodes that have it cached";
+        let hint = "push the image again, or update to one that exists";
         let subject = member_of(service);
         draft.findings.push(Finding::new(Severity::Warning, Code::DigestGone, subject, message).hint(hint));
     }
@@ -194,11 +195,11 @@ fn growth<'a>(
 pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
     match service.mode {
         ServiceMode::Replicated(_) => None,
-        ServiceMode::Global => Some("it runs one task on each of its nodes, and has no replica count"),
+        ServiceMode::Global => Some("a global service runs one task per node, and has no replica count"),
         ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => {
-            Some("it is a job: it runs to completion, and has no replicas")
+            Some("a job runs to completion, and has no replica count")
         }
-        ServiceMode::Other(_) => Some("its mode is not known here"),
+        ServiceMode::Other(_) => Some("pinnace does not know this service's mode"),
     }
 }
 
@@ -368,7 +369,7 @@ mod tests {
             [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]
         );
         assert_eq!(step.service().unwrap().from, step.service().unwrap().to);
-        assert_eq!(step.effect.describe(), "2 start, 3 stay");
+        assert_eq!(step.effect.describe(), "2 tasks start, 3 keep running");
         assert_eq!(step.effect_texts()[0], "2 tasks start, the current ones stay");
         let nodes: Vec<&str> = step.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
         assert!(nodes == ["a", "b", "c"] || step.effect_texts()[1] == "room on a, b, c", "{step:?}");
@@ -377,7 +378,7 @@ mod tests {
         assert_eq!(down.plan.steps[0].effect_texts()[0], "2 tasks end: slots 2, 3; slot 1 stays");
         assert!(down.plan.steps[0].effect_texts()[1].contains("logs"));
         let same = draft(&world, &to(ReplicaTarget::Count(3)));
-        assert!(same.plan.has_nothing_to_do() && messages(&same).contains("it has 3 replicas already"));
+        assert!(same.plan.has_nothing_to_do() && messages(&same).contains("the service already has 3 replicas"));
     }
 
     #[test]
@@ -393,12 +394,12 @@ mod tests {
         let up = draft(&world, &to(ReplicaTarget::Count(4))).plan;
         assert_eq!(
             (up.steps[0].effect.describe(), up.steps[0].effect_texts()[0]),
-            ("1 start, 0 stay".into(), "1 task starts, none runs now")
+            ("1 task starts".into(), "1 task starts, none is running now")
         );
         let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
         assert_eq!(
             (stop.steps[0].effect.describe(), stop.steps[0].effect_texts()[0]),
-            ("no task runs".into(), "no task runs now")
+            ("no task is running".into(), "no task is running")
         );
         assert!(!stop.steps[0].effect_texts().concat().contains("to stop"), "{:?}", stop.steps[0].effect_texts());
     }
@@ -453,7 +454,7 @@ mod tests {
         let late = draft(&world, &goal);
         assert_eq!(late.plan.steps[0].action, StepAction::Blocked);
         assert!(
-            messages(&late).contains("it has 7 replicas now, not the 5 that this change set"),
+            messages(&late).contains("the service now has 7 replicas, not the 5 that this change set"),
             "{}",
             messages(&late)
         );
@@ -504,7 +505,8 @@ mod tests {
 
     #[test]
     fn what_has_no_number_says_so() {
-        for (mode, why) in [(ServiceMode::Global, "each of its nodes"), (ServiceMode::ReplicatedJob(2), "it is a job")]
+        for (mode, why) in
+            [(ServiceMode::Global, "one task per node"), (ServiceMode::ReplicatedJob(2), "a job runs to completion")]
         {
             let world = world(|service| service.mode = mode.clone());
             let draft = draft(&world, &to(ReplicaTarget::Count(2)));

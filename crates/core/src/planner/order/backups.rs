@@ -18,7 +18,7 @@ pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     for step in draft.steps.iter_mut().filter(|step| step.tries_build() && !step.is_job()) {
         let Some(service) = input.service(step).filter(|service| service.has_backup_command()) else { continue };
         let why_not = if input.allows(Code::NoBackup) {
-            "you allowed the update without it"
+            "you allowed the update without a backup"
         } else if input.world.running_tasks(&service.id).next().is_none() {
             "the service has no running task"
         } else if input.world.state(&service.id).is_trouble() && !input.is_refresh {
@@ -30,7 +30,7 @@ pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             })]);
             continue;
         };
-        let message = format!("the `{BACKUP_LABEL}` command does not run: {why_not}");
+        let message = format!("the `{BACKUP_LABEL}` command is skipped: {why_not}");
         let guess = input.allows(Code::NoBackup).then_some(Guess::Allowed);
         draft.findings.push(Finding { guess, ..about(service, Severity::Info, Code::NoBackup, message) });
     }

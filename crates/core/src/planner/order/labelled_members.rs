@@ -24,15 +24,15 @@ fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down
     let names: Vec<String> = cluster.iter().map(|member| member_of(member)).collect();
     let rules = [
         (asks && cluster.len() > 1)
-            .then(|| format!("the others of {} must pass `{READY_LABEL}`", join_names(&names, NAMED))),
-        steps_down.then(|| format!("its `{STEP_DOWN_LABEL}` runs")),
+            .then(|| format!("the other members of {} must pass `{READY_LABEL}`", join_names(&names, NAMED))),
+        steps_down.then(|| format!("its `{STEP_DOWN_LABEL}` command runs")),
     ];
     let before = Some(rules.into_iter().flatten().collect::<Vec<_>>().join(", and ")).filter(|rules| !rules.is_empty());
     let before = before.map(|rules| format!("before a member stops, {rules}"));
     let after =
-        (asks && one.how == How::Restart).then(|| format!("once restarted, it must keep passing `{READY_LABEL}`"));
+        (asks && one.how == How::Restart).then(|| format!("a restarted member must keep passing `{READY_LABEL}`"));
     let rules: Vec<String> = before.into_iter().chain(after).collect();
-    let message = format!("{}. The commands run by exec or a helper service", rules.join("; "));
+    let message = rules.join("; ");
     Finding::new(Severity::Info, Code::MemberOrder, member_of(one.service), message)
 }
 
@@ -106,11 +106,13 @@ fn absent_members(
     absent.first()?;
     // It may fail too, and then its restart is a repair. Only its command can tell.
     if one.how == How::Restart && !input.allows(Code::ClusterNotWhole) {
-        let message =
-            format!("without {}, it restarts only if it fails `{READY_LABEL}` itself", join_names(&absent, NAMED));
+        let message = format!(
+            "with {} down, this member restarts only if it fails `{READY_LABEL}` too",
+            join_names(&absent, NAMED)
+        );
         return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(one.service), message));
     }
-    let message = format!("the cluster would not be whole: {} would be down too", join_names(&absent, NAMED));
+    let message = format!("the cluster would be degraded: {} would be down too", join_names(&absent, NAMED));
     let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(one.service), message);
-    Some(finding.hint("bring the others back first, or stop one at a time").on([step.name.clone()]))
+    Some(finding.hint("start the other members first, or stop one member at a time").on([step.name.clone()]))
 }

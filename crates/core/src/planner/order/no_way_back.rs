@@ -23,11 +23,15 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let Some(OneWay { product, older, newer }) = OneWay::of(&case, service) else { continue };
         image.no_way_back = Some(NoWayBack::Data);
         let warning = if image.engine_rolls_back {
-            let message = format!("if {newer} fails, Docker rolls back to {older}, which may refuse the data by then");
-            Some((message, Hint::from("back up first, and ") + stop_dockers_rollback(input, service)))
+            let message =
+                format!("if {newer} fails, Docker rolls back to {older}, which may no longer be able to read the data");
+            Some((message, Hint::from("back up the data first, and ") + stop_dockers_rollback(input, service)))
         } else if service.keeps_data() && data_step::check(&case, service).is_none() {
             // A step that changes the format of the data has a finding that says more.
-            Some((format!("{product} {older} refuses the data once {newer} has started"), "back up first".into()))
+            Some((
+                format!("{product} {older} cannot read the data once {newer} has started"),
+                "back up the data first".into(),
+            ))
         } else {
             None
         };
@@ -46,11 +50,9 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 fn stop_dockers_rollback(input: &Inputs<'_>, service: &Service) -> Hint {
     let name = quoted(&service.name);
     if input.restores_release() {
-        "restore a revision without the policy of this release: "
-            + Command::Revisions(service.name.clone())
-            + " lists them"
+        "restore a revision with a different update policy: " + Command::Revisions(service.name.clone()) + " lists them"
     } else if input.deploys_file() {
-        "write `failure_action: pause` under its `update_config`".into()
+        "set `failure_action: pause` under the service's `update_config`".into()
     } else {
         format!("run `docker service update --update-failure-action pause {name}`").into()
     }

@@ -36,7 +36,7 @@ pub(crate) fn survey<'a>(
     services.iter().find(|service| is_chosen(service))?;
     match draft.report(input, query)? {
         DatabaseReport::Silent(why) => {
-            let message = format!("the roles of its database are not known: {why}");
+            let message = format!("the roles of the database members are unknown: {why}");
             draft.findings.push(input.finding(Severity::Error, Code::PatroniUnreachable, message).hint("plan again"));
             None
         }
@@ -165,8 +165,21 @@ fn guard_cluster(
         let subject = cluster.db_node.clone().unwrap_or_else(|| join_names(&names, NAMED));
         let is_lone = cluster.db_node.is_some() && services.len() == 1;
         if silence.is_some() || !is_lone {
-            draft.findings.push(rule_in_words(input, draft, survey, silence, subject, is_all));
+            let mut finding = rule_in_words(input, draft, survey, silence, subject, is_all);
+            finding.message = with_database(input, cluster, &members[0].service, &finding.message);
+            draft.findings.push(finding);
         }
+    }
+}
+
+/// Names the database in a message about a db node, because a drain can affect an `n1` of several databases.
+/// The subject of the finding stays as it is, because `--ack` takes it.
+fn with_database(input: &Inputs<'_>, cluster: &PatroniCluster, service: &ServiceId, message: &str) -> String {
+    match input.world.services.get(service) {
+        Some(service) if input.kind == PlanKind::Nodes && cluster.db_node.is_some() => {
+            format!("in database {}, {message}", crate::text::clean(&GroupKey::of(service).name))
+        }
+        _ => message.to_owned(),
     }
 }
 
@@ -183,8 +196,10 @@ fn stale_start(
     let is_down = cluster.is_leaderless || cluster.members.iter().all(|member| member.state == MemberState::Down);
     let (message, hint) = match cluster.last_primary() {
         Some(last) if members.iter().any(|taken| taken.member == last) => return None,
-        Some(last) => (format!("{} led last, and is not in this plan", last.title), "repair that member first"),
-        None if is_down => ("which member led last is not known".to_owned(), FIND_LAST_LEADER),
+        Some(last) => {
+            (format!("{} was the last primary, and is not in this plan", last.title), "fix that member first")
+        }
+        None if is_down => ("pinnace does not know which member was the last primary".to_owned(), FIND_LAST_LEADER),
         None => return None,
     };
     let names: Vec<&str> = members.iter().map(|taken| taken.member.title.as_str()).collect();
@@ -222,7 +237,8 @@ fn foresee(
     let name = draft.steps[one.at].name.clone();
     let about = |severity, code, message: &str| {
         let subject = cluster.db_node.as_ref().filter(|_| cluster.members.len() == 1).unwrap_or(&one.member.title);
-        Finding::new(severity, code, subject.clone(), message).on([name.clone()])
+        Finding::new(severity, code, subject.clone(), with_database(input, cluster, &one.service, message))
+            .on([name.clone()])
     };
     let mut way = then.way(rule, &situation);
     if is_tolerant && !goes_back && !is_drain {
@@ -239,13 +255,17 @@ fn foresee(
         }
         Way::Clear(Some(cost)) => cost,
         _ if cluster.is_strict && cluster.members.len() == 2 => {
-            "synchronous mode is strict, and there is one replica: writes stop while either restarts"
+            "with strict synchronous mode and only one replica, writes stop while either member restarts"
         }
         _ => return,
     };
     draft.findings.push(if cluster.db_node.is_some() && cluster.members.len() == 1 && rule.stopped == 0 {
         // pgEdge is made for that: its other db nodes take writes.
-        about(Severity::Info, Code::WritesStop, "its db node has no replica, and is down meanwhile")
+        about(
+            Severity::Info,
+            Code::WritesStop,
+            "this db node has no replica, so it is down while its instance is stopped",
+        )
     } else {
         about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time")
     });
@@ -261,39 +281,46 @@ fn rule_in_words(
 ) -> Finding {
     if let Some(why) = silence {
         let instead = if stops_for_good(input) {
-            "no switchover can be made"
+            "no switchover is possible"
         } else if draft.is_delegated() {
-            "the control plane keeps the order, and it is not checked that replicas stream"
+            "the control plane sets the order, and pinnace cannot check Patroni's replicas"
         } else {
-            "replication cannot be checked, so the change pauses after each member"
+            "its replicas cannot be checked, so the change pauses after each member"
         };
         let message = format!("Patroni cannot be reached ({why}): {instead}");
         let hint =
-            format!("set the label `{PATRONI_LABEL}` (`port=N,tls`), or look at `patronictl list` before each member");
+            format!("set the label `{PATRONI_LABEL}` (`port=N,tls`), or check `patronictl list` before each member");
         let severity = if draft.is_delegated() { Severity::Info } else { Severity::Warning };
         return Finding::new(severity, Code::PatroniUnreachable, subject, message).hint(hint);
     }
     let rule = match input.kind {
-        _ if draft.is_delegated() => "each must stream, or the task is cancelled and the db node rolled back",
-        PlanKind::Nodes if draft.steps.iter().any(Step::labels_node) => {
-            "the primary is switched over to a replica that streams; if that fails, the labels stay"
+        _ if draft.is_delegated() => {
+            "each instance must catch up after its restart, or the update is cancelled and the db node is rolled back"
         }
-        PlanKind::Nodes => "the primary is switched over to a replica that streams; if that fails, nothing is drained",
-        PlanKind::Scale if is_all => "the primary stops last, and the journal keeps which member that is",
-        PlanKind::Scale => "replicas stop first, and the primary is switched over to one that stays and streams",
+        PlanKind::Nodes if draft.steps.iter().any(Step::labels_node) => {
+            "a streaming replica becomes the primary first; if that switchover fails, the labels are not changed"
+        }
+        PlanKind::Nodes => {
+            "a streaming replica becomes the primary first; if that switchover fails, the node is not drained"
+        }
+        PlanKind::Scale if is_all => "the primary stops last, and pinnace records which member it was",
+        PlanKind::Scale => "replicas stop first; if the primary has to stop, a remaining replica takes over first",
         PlanKind::Rollback => {
-            "a primary that fails goes first, one that works last; each must stream before the next, or the change asks"
+            "the primary restarts first if it is failing, otherwise last; if a member does not catch up, pinnace asks \
+             you"
         }
         _ => {
-            "each must stream before the next, the primary last; one that does not is rolled back, and the change ends"
+            "each member must catch up before the next restarts (the primary last), or it is rolled back and the \
+             update stops"
         }
     };
-    let reach = match survey.source {
-        Source::Port => "at its port, and switched over by exec or a helper service",
-        Source::Exec => "by exec or a helper service",
-        Source::Job | Source::Log => "by helper services once the change runs; these roles are from the logs",
+    let message = match survey.source {
+        Source::Port | Source::Exec => rule.to_owned(),
+        Source::Job | Source::Log => {
+            format!("{rule}. These roles come from the logs; helper services check them when the change runs")
+        }
     };
-    Finding::new(Severity::Info, Code::MemberOrder, subject, format!("{rule}. Patroni is asked {reach}"))
+    Finding::new(Severity::Info, Code::MemberOrder, subject, message)
 }
 
 /// Returns the place of a member in the order of a plan. The one with the newest rows stops last, also if it takes no writes.
@@ -302,9 +329,9 @@ fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
 }
 
 fn citus(subject: String) -> Finding {
-    let message =
-        "it seems to be a Citus cluster, which is not supported: members stop regardless of roles and replication";
-    let hint = "take replicas first, switch over with `patronictl switchover --group N`, and pause after each ("
+    let message = "this seems to be a Citus cluster, which is not supported: members stop regardless of their roles and \
+         replication";
+    let hint = "update replicas first, switch over with `patronictl switchover --group N`, and pause after each ("
         + Flag::Step
         + ")";
     Finding::new(Severity::Warning, Code::RolesUnknown, subject, message).hint(hint)
@@ -315,14 +342,16 @@ fn doubt(service: &Service) -> Option<Finding> {
         Doubt::Label(mistake) => {
             let message = format!("`{PATRONI_LABEL}`: {mistake}");
             let finding = Finding::new(Severity::Warning, Code::PatroniLabel, member_of(service), message);
-            finding.hint("it takes `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then it counts as empty")
+            finding.hint(
+                "use `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then the label is treated as empty",
+            )
         }
         Doubt::Citus => citus(member_of(service)),
         Doubt::SeveralTasks => {
-            let message =
-                "its tasks are members of a Patroni cluster, and are replaced regardless of roles and replication";
+            let message = "this service's tasks form a Patroni cluster, and are replaced regardless of their roles and \
+                 replication";
             let finding = Finding::new(Severity::Warning, Code::RolesUnknown, member_of(service), message);
-            finding.hint("give each member a service of its own; until then, watch `patronictl list`")
+            finding.hint("run each member as a separate service; until then, watch `patronictl list`")
         }
     })
 }

@@ -14,9 +14,10 @@ use crate::swarm::databases::patroni::{MemberService, PlannedRole, members_at_an
 use crate::text::{clean, join_names, quoted};
 use crate::world::exposure::{Ballot, Exposure};
 
-pub(super) const STALE_START: &str = "the first member that starts is promoted, and the rows that it lacks are lost";
+pub(super) const STALE_START: &str =
+    "the first member to start becomes the primary, and any rows that it is missing are lost";
 pub(super) const FIND_LAST_LEADER: &str =
-    "`pg_controldata` on each member's data shows the latest checkpoint: start that member alone first";
+    "run `pg_controldata` on each member's data, and start only the member with the latest checkpoint first";
 
 /// A step that a change has begun.
 #[derive(Clone, Copy)]
@@ -86,9 +87,9 @@ fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_
         PlannedRole::Broken | PlannedRole::Replica | PlannedRole::Synchronous => return None,
         PlannedRole::Unknown if rule.is_blind => return None,
         _ if cluster.iter().any(is_touched) => {
-            Some("another tool has edited the members since, and may have started them")
+            Some("another tool has changed the members since, and may have started them")
         }
-        PlannedRole::Unknown => Some("its role was not known when the stop was planned"),
+        PlannedRole::Unknown => Some("its role was unknown when it was stopped"),
         PlannedRole::Primary | PlannedRole::LastPrimary => None,
     };
     Some(LastLeader { service: rule.service.clone(), doubt })
@@ -100,10 +101,16 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
     let started: Vec<&MemberService> = cluster.iter().copied().filter(has_step).collect();
     let last = last.and_then(|last| Some((*cluster.iter().find(|member| member.id == last.service)?, last.doubt)));
     let warning = match last {
-        None => Some((format!("which member led last is not known: {STALE_START}"), FIND_LAST_LEADER.to_owned())),
+        None => Some((format!("the last primary is unknown: {STALE_START}"), FIND_LAST_LEADER.to_owned())),
         Some((leader, _)) if !started.contains(&leader) => {
-            let hint = format!("start it too: add `{}`", quoted(&format!("{}=start", leader.name)));
-            Some((format!("{} led last, and does not start: {STALE_START}", clean(&leader.member)), hint))
+            let hint = format!("start that member too: add `{}`", quoted(&format!("{}=start", leader.name)));
+            Some((
+                format!(
+                    "{} was the last primary, but this plan does not start it: {STALE_START}",
+                    clean(&leader.member)
+                ),
+                hint,
+            ))
         }
         Some((leader, doubt)) => {
             let leader = MemberService { is_certain: true, ..leader.clone() };
@@ -120,7 +127,7 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
             });
             doubt.map(|doubt| {
                 (
-                    format!("{} likely led last, but {doubt}; {STALE_START}", clean(&leader.member)),
+                    format!("{} was likely the last primary, but {doubt}; {STALE_START}", clean(&leader.member)),
                     FIND_LAST_LEADER.to_owned(),
                 )
             })

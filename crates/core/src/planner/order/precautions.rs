@@ -13,20 +13,23 @@ use crate::timeline::Workload;
 /// Returns why a step can have no canary of so many tasks.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {
     Some(match step.effect.restarts {
-        _ if step.action == StepAction::Rollback => "a rollback goes to what worked, without a hold".to_owned(),
-        _ if service.mode.is_job() => "it is a job: an update runs it again, and replaces no task".to_owned(),
-        _ if step.expects.workload != Workload::Server => "its tasks are meant to end".to_owned(),
+        _ if step.action == StepAction::Rollback => "a rollback does not use a canary".to_owned(),
+        _ if service.mode.is_job() => "an update runs a job again instead of replacing tasks".to_owned(),
+        _ if step.expects.workload != Workload::Server => "the service's tasks are meant to exit".to_owned(),
         _ if step.rewrite().is_some_and(|rewrite| rewrite.replaces != Replaced::ForTemplate) => {
-            "its tasks run the same afterwards".to_owned()
+            "the update does not change what the tasks run".to_owned()
         }
         _ if Database::of(service).is_some() => {
-            "it is a database: its versions must not run side by side for long".to_owned()
+            "two versions of a database must not run side by side for long".to_owned()
         }
         _ if step.image().is_some_and(|image| image.no_way_back == Some(NoWayBack::Data)) => {
-            "its first new task changes the data, so a canary could not be undone".to_owned()
+            "the first new task changes the data, so a canary could not be rolled back".to_owned()
         }
         restarts if restarts <= tasks => {
-            format!("it replaces {restarts} {}, so none would wait", plural(usize::from(restarts != 1) + 1, "task"))
+            format!(
+                "the update replaces only {restarts} {}, so a canary would be the whole update",
+                plural(usize::from(restarts != 1) + 1, "task")
+            )
         }
         _ => return None,
     })
@@ -39,7 +42,7 @@ pub fn label_findings(
     is_chosen: fn(&LabelMistake) -> bool,
 ) -> impl Iterator<Item = Finding> {
     mistakes(service).into_iter().filter(is_chosen).map(move |LabelMistake { problem, holds_updates, .. }| {
-        let effect = if holds_updates { ", so a refresh holds the service" } else { "" };
+        let effect = if holds_updates { ", so a refresh skips the service" } else { "" };
         about(service, severity, Code::LabelIgnored, format!("{}{effect}", problem.why)).hint(problem.hint)
     })
 }
@@ -84,7 +87,7 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
     let has_canary = draft.steps.iter().any(|step| step.canary().is_some());
     let (severity, hint) = if has_canary {
-        (Severity::Warning, "it is updated without one")
+        (Severity::Warning, "this service is updated without a canary")
     } else {
         (Severity::Error, "plan without a canary")
     };
@@ -100,12 +103,12 @@ pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result
         return Ok(None);
     }
     if input.is_rollback() {
-        return Err("a rollback never waits for that");
+        return Err("a rollback does not wait for a pull");
     }
     let is_served = |text: &str| input.facts.image(text).known().is_some();
     let target = &image.to.image;
     if chosen.is_none() && !is_served(target) && !target.split('@').next().is_some_and(is_served) {
-        return Err("you cannot pull it from any registry, and the service's credentials cannot be read");
+        return Err("you cannot pull it, and pinnace cannot read the service's registry credentials");
     }
     let editable_fields = crate::history::redone(&service.editable_fields, &image.edits, target);
     let runs_it = |node: &NodeId| {
@@ -135,9 +138,9 @@ pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings
             format!(
                 "{probe} cannot be reached: the service has no network, and does not publish that port in host mode"
             ),
-            "give it a network, or plan with `--probe off`",
+            "attach the service to a network, or use `--probe off`",
         ),
-        Err(why) => (format!("`{PROBE_LABEL}`: {why}"), "fix the label, or plan with `--probe`"),
+        Err(why) => (format!("`{PROBE_LABEL}`: {why}"), "fix the label, or use `--probe`"),
     };
     let severity = if chosen.is_some() { Severity::Error } else { Severity::Warning };
     findings.push(Finding::new(severity, Code::NoProbe, step.member.clone(), why).hint(hint).on([step.name.clone()]));

@@ -55,8 +55,8 @@ fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
     if ran_here(world, service, image) {
         return None;
     }
-    let message = format!("{} has {}, and does not work with it", other.name, short(image));
-    let hint = "do not spread it: " + Command::Why(other.name.clone()) + " shows what is wrong there";
+    let message = format!("{} already has {}, and is failing with it", other.name, short(image));
+    let hint = "do not deploy it further: " + Command::Why(other.name.clone()) + " shows the cause";
     Some(about(service, Severity::Warning, Code::FailedHere, message).hint(hint))
 }
 
@@ -67,16 +67,18 @@ fn describe(input: &Inputs<'_>, managed: Option<&ManagedDatabase>, restarted: &B
     db_nodes.find(|other| *other != first)?;
     let info = |message: String| input.finding(Severity::Info, Code::SpockReplication, message);
     let Some(managed) = managed else {
-        return Some(info("the replication between its db nodes is not checked: no control plane answers".to_owned()));
+        return Some(info(
+            "Spock replication between the db nodes is not checked: no control plane responds".to_owned(),
+        ));
     };
     let Some(down) = managed.describe_down() else { return managed.describe_unchecked().map(info) };
-    let message = format!("{down} already, and the change does not wait for it");
+    let message = format!("{down} already, and the change does not wait for it to recover");
     let is_repair = input.is_rollback() || !restarted.iter().any(|db_node| managed.takes_writes(db_node));
     Some(if is_repair {
         info(message)
     } else {
         input
             .finding(Severity::Warning, Code::SpockReplication, message)
-            .hint("repair that first, unless this change does")
+            .hint("fix the replication first, unless this change is the fix")
     })
 }

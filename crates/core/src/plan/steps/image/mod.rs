@@ -84,7 +84,7 @@ impl TagVersions {
             (Some(from), Some(to)) if from == to => format!("`{tag}` moves to a new build of {to}"),
             (Some(from), Some(to)) => format!("`{tag}` moves from {from} to {to}"),
             (None, Some(to)) => format!("`{tag}` moves to {to}"),
-            (from, None) => format!("`{tag}` moves on from {}", from.as_deref().unwrap_or_default()),
+            (from, None) => format!("`{tag}` no longer points to {}", from.as_deref().unwrap_or_default()),
         }
     }
 }
@@ -224,9 +224,9 @@ impl ImageStep {
     /// Returns why only an order returns the service to the image before, once the step is done.
     pub(crate) fn why_kept(&self) -> Option<&'static str> {
         if self.changes_data {
-            Some("the previous image may not read the data any more")
+            Some("the previous image may no longer be able to read the data")
         } else if self.no_way_back == Some(NoWayBack::TagMoved) {
-            Some("its tag alone would start another build")
+            Some("the previous tag now points to a different build")
         } else if self.restore().is_some_and(|restore| restore.origin_failed)
             || self.rewrite.as_ref().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
         {
@@ -267,7 +267,7 @@ impl Describe for ImageStep {
     fn command(&self, step: &Step) -> String {
         if let Some(rewrite) = &self.rewrite {
             return format!(
-                "# {}: {}; the plan does not have the values",
+                "# {}: {}; the plan does not store the values",
                 clean(&step.name),
                 PartChange::join(&rewrite.changes)
             );

@@ -29,22 +29,22 @@ impl NodeLabels {
     /// A sentence for the operator, if one is malformed, too long or named twice, or if there are too many.
     pub fn read<S: AsRef<str>>(set: &[S], removed: &[S]) -> Result<Self, String> {
         if set.len() + removed.len() > MOST {
-            return Err(format!("one change edits at most {MOST} labels"));
+            return Err(format!("a change can edit at most {MOST} labels"));
         }
         let mut labels = Self::default();
         for text in set.iter().map(AsRef::as_ref) {
             let (key, value) = text.split_once('=').ok_or_else(|| format!("`{:.40}` is not KEY=VALUE", clean(text)))?;
             if key.contains(char::is_whitespace) {
-                return Err(format!("the key `{:.40}` contains a space, so no constraint could name it", clean(key)));
+                return Err(format!("the key `{:.40}` contains a space, so no constraint could match it", clean(key)));
             }
             if key.starts_with("node.labels.") || value.starts_with('=') {
-                return Err(format!("`{:.40}` reads like a constraint; a label is KEY=VALUE", clean(text)));
+                return Err(format!("`{:.40}` looks like a constraint; write a label as KEY=VALUE", clean(text)));
             }
             labels.add(key, Some(value))?;
         }
         for key in removed.iter().map(AsRef::as_ref) {
             if key.contains('=') {
-                return Err(format!("a label is removed by its key alone, not by `{:.40}`", clean(key)));
+                return Err(format!("to remove a label, give only its key, not `{:.40}`", clean(key)));
             }
             labels.add(key, None)?;
         }
@@ -57,14 +57,14 @@ impl NodeLabels {
         }
         for text in [key].into_iter().chain(value) {
             if text.len() > LONGEST {
-                return Err(format!("the key and the value of a label have at most {LONGEST} bytes each"));
+                return Err(format!("a label's key and value are limited to {LONGEST} bytes each"));
             }
             if clean(text) != text {
-                return Err("a label cannot have control characters".to_owned());
+                return Err("a label cannot contain control characters".to_owned());
             }
         }
         match self.0.insert(key.to_owned(), value.map(str::to_owned)) {
-            Some(_) => Err(format!("the label `{key}` is named twice")),
+            Some(_) => Err(format!("the label `{key}` is given twice")),
             None => Ok(()),
         }
     }

@@ -100,11 +100,24 @@ impl Describe for NodeStep {
 
     fn effect(&self, step: &Step) -> String {
         let TaskImpact { restarts, stays, starts, .. } = step.effect;
+        let stops = match restarts {
+            0 => "no task stops".to_owned(),
+            1 => format!("{}1 task stops", at_most(&self.tasks)),
+            _ => format!("{}{restarts} tasks stop", at_most(&self.tasks)),
+        };
         if self.edits_labels() {
-            return format!("{}{restarts} stop, {starts} start", at_most(&self.tasks));
+            return match starts {
+                0 => stops,
+                1 => format!("{stops}, 1 starts"),
+                _ => format!("{stops}, {starts} start"),
+            };
         }
-        let is_drain = self.action() == Some(NodeAction::Drain);
-        if is_drain { format!("{}{restarts} stop, {stays} stay", at_most(&self.tasks)) } else { String::new() }
+        match stays {
+            _ if self.action() != Some(NodeAction::Drain) => String::new(),
+            0 => stops,
+            1 => format!("{stops}, 1 stays"),
+            _ => format!("{stops}, {stays} stay"),
+        }
     }
 
     fn task_words(&self, _: Direction) -> TaskWords {
@@ -184,12 +197,12 @@ impl NodeAction {
     /// Returns a sentence about the action, for lists to pick from.
     pub fn help(self) -> &'static str {
         match self {
-            Self::Drain => "Stops its tasks; other nodes start those they accept.",
-            Self::Pause => "Stops scheduling tasks on it; running tasks stay.",
-            Self::Activate => "Lets it take tasks again.",
-            Self::Promote => "Makes it a manager.",
-            Self::Demote => "Makes it a worker.",
-            Self::Remove => "Removes it from the swarm for good.",
+            Self::Drain => "Stops the node's tasks, and moves them to other nodes.",
+            Self::Pause => "Schedules no new tasks on the node; running tasks stay.",
+            Self::Activate => "Lets the node receive tasks again.",
+            Self::Promote => "Makes the node a manager.",
+            Self::Demote => "Makes the node a worker.",
+            Self::Remove => "Permanently removes the node from the swarm.",
         }
     }
 

@@ -20,43 +20,57 @@ const NAMED: usize = 6;
 impl Note {
     pub(super) fn text(&self) -> String {
         match self {
-            Self::Pinned(key) => format!("by {key}"),
-            Self::PinnedToManifest(key, version) => format!("by {key}: the manifest's image for {version}"),
-            Self::FallsBackToManifest(version) => format!("no longer pinned: falls back to the manifest's image for {version}"),
+            Self::Pinned(key) => format!("set by {key}"),
+            Self::PinnedToManifest(key, version) => format!("set by {key}: the manifest's image for {version}"),
+            Self::FallsBackToManifest(version) => {
+                format!("no longer pinned: falls back to the manifest's image for {version}")
+            }
             Self::Unpinned => "no longer pinned: keeps its image".into(),
             Self::HasImage => "already has this image".into(),
             Self::LeftOut => "left out".into(),
             Self::Stopped => "stopped: no task restarts".into(),
-            Self::InvalidImage => "its image is not a valid reference".into(),
+            Self::InvalidImage => "the image is not a valid reference".into(),
             Self::Redeploys(build) => redeploy(*build).into(),
-            Self::ControlPlaneMayRestart => "has this image; the control plane restarts it if anything else differs from its spec".into(),
-            Self::EndsHold { keeps_canary: true } => "keeps the canary that Docker rolled back to, unless you choose another image".into(),
+            Self::ControlPlaneMayRestart => {
+                "already has this image; the control plane restarts the service if anything else differs from its spec"
+                    .into()
+            }
+            Self::EndsHold { keeps_canary: true } => {
+                "keeps the canary image that Docker rolled back to, unless you choose another image".into()
+            }
             Self::EndsHold { keeps_canary: false } => "keeps its image".into(),
             Self::RollbackTarget(text) | Self::TagMoved(text) => text.clone(),
-            Self::PartsStay(parts) => format!("stays as it is now: {parts}"),
-            Self::PortsStay => "tasks keep no copy of ports: those stay, and a task that had others restarts".into(),
+            Self::PartsStay(parts) => format!("not rolled back: {parts}"),
+            Self::PortsStay => {
+                "ports are not restored, because tasks keep no copy of them; a task that had other ports restarts"
+                    .into()
+            }
             Self::NotRestored(edits) => format!("also changed, and not restored: {edits}"),
-            Self::SettingRestored(setting) => format!("the {setting} goes back"),
-            Self::ReplicasRestored { from, to } => format!("replicas go back from {from} to {to}"),
-            Self::Scales { to: 0, .. } => "stops; the journal keeps the number for the next start".into(),
+            Self::SettingRestored(setting) => format!("the {setting} is restored"),
+            Self::ReplicasRestored { from, to } => format!("replicas are restored from {from} to {to}"),
+            Self::Scales { to: 0, .. } => "stops; pinnace remembers the replica count for the next start".into(),
             Self::Scales { from: 0, .. } => "starts".into(),
             Self::Scales { from, to } => {
                 let way = if to > from { "more" } else { "fewer" };
                 counted(to.abs_diff(*from), &format!("{way} replica"), &format!("{way} replicas"))
             }
-            Self::Starts(StartCount::NotStopped) => "it is not stopped".into(),
-            Self::Starts(StartCount::FromJournal) => "starts again with its last number in the journal".into(),
-            Self::Starts(StartCount::Unknown) => "starts with 1: its earlier replica count is not known".into(),
+            Self::Starts(StartCount::NotStopped) => "the service is not stopped".into(),
+            Self::Starts(StartCount::FromJournal) => {
+                "starts with the replica count that it had before it stopped".into()
+            }
+            Self::Starts(StartCount::Unknown) => "starts with 1 replica: the earlier replica count is not known".into(),
 
             Self::Restarts { effect, restarting_on, staying_on } => restarts(*effect, restarting_on, staying_on),
-            Self::StartsFromNone(count) => format!("{}, none was running", counted(*count, "task starts", "tasks start")),
+            Self::StartsFromNone(count) => {
+                format!("{}; none was running", counted(*count, "task starts", "tasks start"))
+            }
             Self::Outage => "the service will be down until a new task runs".into(),
-            Self::Rolling => "its tasks are replaced in turns, so some run at all times".into(),
- Self::StartFirst => "old tasks stop after new ones are running".into(),
+            Self::Rolling => "tasks are replaced in batches, so some are always running".into(),
+            Self::StartFirst => "old tasks stop after new ones are running".into(),
             Self::TaskDowntime { stop, pull_bytes, last_start, is_only_task } => {
-                let of = if *is_only_task { "" } else { " of each task" };
-                let took = last_start.map(|took| format!(", last time {}", age(took))).unwrap_or_default();
-                format!("downtime{of}: a stop of ≤ {}, {}, and the start{took}", age(*stop), pull(*pull_bytes))
+                let of = if *is_only_task { "" } else { " per task" };
+                let took = last_start.map(|took| format!(" ({} last time)", age(took))).unwrap_or_default();
+                format!("downtime{of}: up to {} to stop, then {}, then startup{took}", age(*stop), pull(*pull_bytes))
             }
             Self::StartsAfterPull { pull_bytes } => format!("starts after {}", pull(*pull_bytes)),
             Self::AllAtOnce(cost) => all_at_once(*cost),
@@ -66,9 +80,9 @@ impl Note {
             }
             Self::Pace { by, skipped_delay } => {
                 let means = match by {
-                    PaceMeans::UpdatePolicy => "by its update policy",
-                    PaceMeans::EngineRollback => "by Docker's own rollback",
-                    PaceMeans::TemporaryPolicy => "its update policy is replaced meanwhile, and then restored",
+                    PaceMeans::UpdatePolicy => "follows the service's update policy",
+                    PaceMeans::EngineRollback => "uses Docker's own rollback",
+                    PaceMeans::TemporaryPolicy => "uses a temporary update policy, and then restores the original",
                 };
                 match skipped_delay {
                     Some(delay) => format!("{means}, without the update delay of {}", span(*delay)),
@@ -78,135 +92,210 @@ impl Note {
             Self::Order(effect) => order(effect),
             Self::NotPulledFirst(why) => format!("the image is not pulled first: {why}"),
             Self::Credentials { choice, host, .. } => format!("credentials: {}", credentials(*choice, host)),
-            Self::SameBuild { old_tag, tag } => format!("`{tag}` is the same image as `{old_tag}`: only the name changes"),
+            Self::SameBuild { old_tag, tag } => {
+                format!("`{tag}` is the same image as `{old_tag}`: only the name changes")
+            }
             Self::BuildMoved { tag, from, to } => format!("`{tag}` moves from {} to {}", face(from), face(to)),
-            Self::OlderBuild { name, age: own, by } => format!("{name} is an older build: it was built {} ago, {} before what runs", age(*own), age(*by)),
-            Self::NewestOfSample { name, read, listed } => format!("{name} is the newest of {read} read, out of {listed}: others may be newer"),
-            Self::Commits { address, is_back: false } => format!("the commits that it brings: {address}"),
-            Self::Commits { address, is_back: true } => format!("the commits that it takes out: {address}"),
-            Self::Rebuilt(tag) => format!("{tag} was built again on its node; the service gets the new build by its id"),
-            Self::KeepsBuild(tag) => format!("the build is kept as {tag}; its last {KEPT_BUILDS} stay"),
-            Self::EarlierBuildGone => "no rollback is possible: the engine no longer has the image that runs".into(),
-            Self::DockerRollsBackToTag(id) => format!("Docker's own rollback would start the new build again; to go back then, pin {id}"),
+            Self::OlderBuild { name, age: own, by } => {
+                format!("{name} is an older build: built {} ago, {} before the running one", age(*own), age(*by))
+            }
+            Self::NewestOfSample { name, read, listed } => {
+                format!("{name} is the newest of the {read} builds checked, out of {listed}; others may be newer")
+            }
+            Self::Commits { address, is_back: false } => format!("commits added: {address}"),
+            Self::Commits { address, is_back: true } => format!("commits removed: {address}"),
+            Self::Rebuilt(tag) => format!("{tag} was rebuilt on its node; the service gets the new build by image id"),
+            Self::KeepsBuild(tag) => format!("the build is kept as {tag}; pinnace keeps the last {KEPT_BUILDS} builds"),
+            Self::EarlierBuildGone => "no rollback is possible: Docker no longer has the running image".into(),
+            Self::DockerRollsBackToTag(id) => {
+                format!("Docker's own rollback would start the new build again; to get the old one, pin {id}")
+            }
             Self::TargetLastUsed(target, ago) => format!("{target} was last in use {} ago", age(*ago)),
             Self::ReleaseAge(number, ago) => format!("release {number} was stored {} ago", age(*ago)),
-            Self::HeadStart => "it has no health check, and a job behind it is not retried: unless `--settle` is given, it gets the stuck time to start".into(),
-            Self::LedLast => "it led last, so it starts first".into(),
-            Self::RequestsBeforeProbe => "a new task gets requests as soon as it runs, whatever its probe says; a health check prevents that".into(),
-            Self::LeavesNetwork(network, others) if others.is_empty() => format!("it leaves the network {network}"),
-            Self::LeavesNetwork(network, others) => format!("it leaves the network {network}, which it shares with {}", join_names(others, NAMED)),
-            Self::InitialPassword(variable) => format!("{variable} counts only for an empty volume: the database keeps its password until you change it there"),
+            Self::HeadStart => "no health check, and a job that needs this service is not retried, so the service \
+                gets the `--stuck` time to start unless you set `--settle`"
+                .into(),
+            Self::LedLast => "this member was the last primary, so it starts first".into(),
+            Self::RequestsBeforeProbe => {
+                "a new task receives requests before its probe passes; add a health check to prevent that".into()
+            }
+            Self::LeavesNetwork(network, others) if others.is_empty() => {
+                format!("the service leaves the network {network}")
+            }
+            Self::LeavesNetwork(network, others) => {
+                format!("the service leaves the network {network}, which it shares with {}", join_names(others, NAMED))
+            }
+            Self::InitialPassword(variable) => format!(
+                "{variable} only applies to an empty volume; an existing \
+                database keeps its password until you change it in the database"
+            ),
 
             Self::NoHealthCheck { is_certain, lost, restarts } => {
-                let known = if *is_certain { "" } else { " known" };
-                format!("no health check{known}, so Docker may replace {lost} of {restarts} tasks before it notices a broken image")
+                let check = if *is_certain { "no health check" } else { "no known health check" };
+                format!("{check}: a broken image could replace {lost} of {restarts} tasks")
             }
             Self::FailurePolicy(policy) => failure_policy(policy),
             Self::EarlyEndFails { monitor, then } => {
                 let then = match then {
                     EarlyEnd::RollsBack => "rolls back, which runs the old spec again",
                     EarlyEnd::Pauses => "pauses",
-                    EarlyEnd::CountsAsDone => "pauses; pinnace counts exit code 0 as done",
-                    EarlyEnd::IsContinued => "pauses; after exit code 0 pinnace continues until every task has run",
+                    EarlyEnd::CountsAsDone => "pauses; pinnace treats exit code 0 as success",
+                    EarlyEnd::IsContinued => {
+                        "pauses; after exit code 0, pinnace resumes the update until every task has run"
+                    }
                 };
-                format!("if a task ends within {}, Docker treats that as a failure and {then}", span(*monitor))
+                format!("if a task exits within {}, Docker treats that as a failure and {then}", span(*monitor))
             }
             Self::RollbackFailure { others_follow } => {
-                let then = if *others_follow { "the others still follow" } else { "the change stops and asks you" };
-                format!("if it fails, {then}; nothing is rolled back automatically")
+                let then =
+                    if *others_follow { "the other services still follow" } else { "the change stops and asks you" };
+                format!("if this step fails, {then}; nothing is rolled back automatically")
             }
-            Self::SpreadsStopFirst => "to spread them, its tasks stop first this time, one after another".into(),
-            Self::StopFirstRollback => "a rollback would be stop-first, so the service would be down meanwhile".into(),
-            Self::RollbackPolicy => "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile".into(),
-            Self::RestoresSpec => "if it fails, pinnace restores its current spec".into(),
+            Self::SpreadsStopFirst => {
+                "this time tasks stop first, one at a time, so that they spread across the nodes".into()
+            }
+            Self::StopFirstRollback => "a rollback would be stop-first, and so cause downtime".into(),
+            Self::RollbackPolicy => {
+                "that rollback follows the service's rollback policy, which may temporarily replace its update policy"
+                    .into()
+            }
+            Self::RestoresSpec => "if the update fails, pinnace restores the current spec".into(),
             Self::RollsBackTo { image, doubt, service, reruns_job } => {
                 let digest = digest_of(image).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
                 let doubt = match doubt {
                     Some(TargetDoubt::Failed) => format!(", which failed in {service}"),
                     Some(TargetDoubt::NotKnownToRun) => format!(", not known to have run in {service}"),
-                    Some(TargetDoubt::TagOnly) => ", tag only: it may be another image then".into(),
+                    Some(TargetDoubt::TagOnly) => {
+                        " (no digest, so the tag may point to a different image by then)".into()
+                    }
                     None => String::new(),
                 };
                 let rerun = if *reruns_job { ", which runs the old job again" } else { "" };
-                format!("if it fails, pinnace rolls back to {}{digest}{doubt}{rerun}", short(image))
+                format!("if the update fails, pinnace rolls back to {}{digest}{doubt}{rerun}", short(image))
             }
-            Self::NoWayBack(NoWayBack::Data) => "cannot be undone: once a new task has started, pinnace keeps the new image, even if it fails".into(),
-            Self::NoWayBack(NoWayBack::TagMoved) => "if it fails, it keeps the digest: its tag alone would start another build".into(),
-            Self::OneWayUpdate { product, older, newer } => format!("no rollback to {product} {older} once {newer} has started"),
-            Self::ReplacesPin { image, change, by } => format!("replaces the pin to {}, which {by} set in {change}", short(image)),
-            Self::OverwritesLastCopy(name) => format!("overwrites Docker's previous spec, so a rollback may no longer find {name}"),
+            Self::NoWayBack(NoWayBack::Data) => {
+                "cannot be undone: once a new task has started, pinnace keeps the new image, even if it fails".into()
+            }
+            Self::NoWayBack(NoWayBack::TagMoved) => {
+                "if the update fails, the service keeps the digest, because the tag now points to a different build"
+                    .into()
+            }
+            Self::OneWayUpdate { product, older, newer } => {
+                format!("no rollback to {product} {older} once {newer} has started")
+            }
+            Self::ReplacesPin { image, change, by } => {
+                format!("replaces the pin to {}, which {by} set in {change}", short(image))
+            }
+            Self::OverwritesLastCopy(name) => {
+                format!("overwrites Docker's previous spec, so a rollback may no longer find {name}")
+            }
             Self::JobStays => "a job is never rolled back, even if it fails".into(),
-            Self::AlreadyFailing => "it is already failing; if it still does afterwards, nothing is rolled back".into(),
-            Self::KeptAfterOthersFail { is_whole_spec: true } => "once it runs, it keeps the new spec, even if another service fails".into(),
-            Self::KeptAfterOthersFail { is_whole_spec: false } => "once it runs, it keeps the new image, even if a later service fails".into(),
-            Self::CanaryLosesParts(parts) => format!("after its canary, no later rollback can restore {parts}"),
-            Self::CreatedStays => "it stays, even if the deploy fails".into(),
-            Self::LoginOverwritesPrevious => "this overwrites the previous spec, which Docker's own rollback uses".into(),
+            Self::AlreadyFailing => {
+                "already failing; if the service still fails afterwards, nothing is rolled back".into()
+            }
+            Self::KeptAfterOthersFail { is_whole_spec: true } => {
+                "once running, this service is not rolled back if another service fails".into()
+            }
+            Self::KeptAfterOthersFail { is_whole_spec: false } => {
+                "once running, this service is not rolled back if a later service fails".into()
+            }
+            Self::CanaryLosesParts(parts) => format!("after the canary, a rollback can no longer restore {parts}"),
+            Self::CreatedStays => "not removed if the deploy fails".into(),
+            Self::LoginOverwritesPrevious => {
+                "this overwrites the previous spec, which Docker's own rollback uses".into()
+            }
 
-            Self::SiteIsAsked => "it has to answer once the old tasks are gone".into(),
-            Self::SiteFails(answer) => format!("it fails now ({answer}); if it still does afterwards, nothing is rolled back"),
-            Self::SiteProvesNothing(answer) => format!("its answer verifies nothing ({answer}); name a page of the application"),
+            Self::SiteIsAsked => "the site must respond after the old tasks have stopped".into(),
+            Self::SiteFails(answer) => {
+                format!("the site is already failing ({answer}); if it still fails afterwards, nothing is rolled back")
+            }
+            Self::SiteProvesNothing(answer) => format!(
+                "this response does not show that the application works ({answer}); use the URL of an application page"
+            ),
 
-            Self::WaitsForRun => "an earlier run has not ended, and the deploy waits for it".into(),
-            Self::StopsRetry => "this stops Docker's retry of the run that failed, which is running".into(),
-            Self::ReplacesRetries => "this replaces Docker's retries of the run that failed".into(),
-            Self::StopsRun { starts_another: true } => "the update stops its current run, and starts another".into(),
-            Self::StopsRun { starts_another: false } => "the update stops its current run".into(),
+            Self::WaitsForRun => "the deploy waits for an earlier run that is still active".into(),
+            Self::StopsRetry => "this stops Docker's current retry of the failed run".into(),
+            Self::ReplacesRetries => "this replaces Docker's retries of the failed run".into(),
+            Self::StopsRun { starts_another: true } => "the update stops the current run, and starts a new one".into(),
+            Self::StopsRun { starts_another: false } => "the update stops the current run".into(),
             Self::StartsRun => "this starts a run".into(),
-            Self::MayStopRun => "the update starts no run, and stops one that has begun by then".into(),
-            Self::Parked => "it gets 0 replicas until its next turn, so that no run starts now".into(),
+            Self::MayStopRun => "the update starts no run, but stops any run that is active by then".into(),
+            Self::Parked => "scaled to 0 until its next scheduled run, so that no run starts now".into(),
 
             Self::AddsTasks { added, before, runs_none } => {
                 let others = match before {
                     0 => "none was running",
-                    _ if *runs_none => "none runs now",
+                    _ if *runs_none => "none is running now",
                     1 => "the current one stays",
                     _ => "the current ones stay",
                 };
                 format!("{}, {others}", counted(*added, "task starts", "tasks start"))
             }
-            Self::Room(nodes) if nodes.is_empty() => "no node has room now".into(),
+            Self::Room(nodes) if nodes.is_empty() => "no node has room for a new task now".into(),
             Self::Room(nodes) => format!("room on {}", join_names(nodes, NAMED)),
             Self::EndsTasks { ends, left, slots } => {
                 format!("{}: {}", counted(*ends, "task ends", "tasks end"), ended_slots(*left, slots.as_ref()))
             }
-            Self::NoTaskRuns => "no task runs now".into(),
-            Self::RemovesLogs(0) => "the logs of its past tasks are removed".into(),
-            Self::RemovesLogs(1) => "its log and its past tasks are removed with it".into(),
-            Self::RemovesLogs(_) => "their logs and past tasks are removed with them".into(),
-            Self::StopGrace { ends, grace } => format!("{} has {} to stop", if *ends == 1 { "it" } else { "each" }, age(*grace)),
-            Self::ReturnsToReplicas(count) => format!("if a new task fails, pinnace returns it to {}", counted_replicas(*count)),
+            Self::NoTaskRuns => "no task is running".into(),
+            Self::RemovesLogs(0) => "the logs of the service's past tasks are removed".into(),
+            Self::RemovesLogs(1) => "that task's log and history are removed too".into(),
+            Self::RemovesLogs(_) => "the logs and history of those tasks are removed too".into(),
+            Self::StopGrace { ends, grace } => {
+                format!("{} has {} to stop", if *ends == 1 { "it" } else { "each" }, age(*grace))
+            }
+            Self::ReturnsToReplicas(count) => {
+                format!("if a new task fails, pinnace scales the service back to {}", counted_replicas(*count))
+            }
 
-            Self::PausedFirst => "first paused, so that it takes no tasks of the other nodes".into(),
-            Self::TasksRunOn(0) => "the node has no tasks, and takes no new ones".into(),
-            Self::TasksRunOn(count) => format!("{} running; the node takes no new ones", counted(*count as u64, "task keeps", "tasks keep")),
-            Self::GlobalTasksWait => "a global task that ends there is replaced only when the node is active".into(),
-            Self::NoNodeLeft => "no node of the swarm takes tasks then: nothing that stops starts again".into(),
-            Self::NodeUnreachable(state) => format!("the node is {state}: nothing is stopped there, and its containers may still run"),
+            Self::PausedFirst => "paused first, so that it receives no tasks from the other nodes".into(),
+            Self::TasksRunOn(0) => "the node has no tasks, and receives no new ones".into(),
+            Self::TasksRunOn(count) => {
+                format!("{} running; the node receives no new ones", counted(*count as u64, "task keeps", "tasks keep"))
+            }
+            Self::GlobalTasksWait => "a global task that exits there is not replaced until the node is active".into(),
+            Self::NoNodeLeft => "no active node will be left, so stopped tasks cannot start anywhere".into(),
+            Self::NodeUnreachable(state) => {
+                format!("the node is {state}: Docker cannot stop its containers, so they may keep running")
+            }
             Self::NoTaskStops => "no task stops".into(),
             Self::NoTaskMoves => "no task starts or stops".into(),
             Self::TasksStopAtOnce { count, is_upper_bound } => {
                 let most = if *is_upper_bound { "up to " } else { "" };
-                format!("{most}{} at once, whatever `update_config` says", counted(*count, "task stops", "tasks stop"))
+                format!("{most}{} at once, regardless of `update_config`", counted(*count, "task stops", "tasks stop"))
             }
-            Self::StopsBeforeReplacement => "each stops before its replacement starts; the engine chooses the other node".into(),
-            Self::StaysManager(votes) => format!("it stays a manager: if the machine is then stopped, {}", votes.describe()),
-            Self::TasksMayStart(services) if services.is_empty() => "no task waits for this node".into(),
-            Self::TasksMayStart(services) => format!("pending and global tasks may start here: {}", join_names(services, NAMED)),
-            Self::MovedTasksStay => "tasks that moved away stay where they are".into(),
-            Self::NotReadyYet(state) => format!("the node is {state}: it takes tasks when it is ready"),
-            Self::CountedTasks { tasks: 0, .. } => "the swarm counts no task on it; if its machine runs, containers may still run there".into(),
+            Self::StopsBeforeReplacement => {
+                "each task stops before its replacement starts; Docker chooses the new node".into()
+            }
+            Self::StaysManager(votes) => {
+                format!("the node remains a manager: if you then shut it down, {}", votes.describe())
+            }
+            Self::TasksMayStart(services) if services.is_empty() => "no task is waiting for this node".into(),
+            Self::TasksMayStart(services) => {
+                format!("pending and global tasks may start here: {}", join_names(services, NAMED))
+            }
+            Self::MovedTasksStay => "tasks that moved to other nodes do not move back".into(),
+            Self::NotReadyYet(state) => format!("the node is {state}: it receives tasks once it is ready"),
+            Self::CountedTasks { tasks: 0, .. } => {
+                "Docker lists no task on the node; if the machine is up, containers may still run there".into()
+            }
             Self::CountedTasks { tasks, services } => format!(
-                "the swarm still counts {tasks} {} on it ({}): if its machine runs, their containers may too",
+                "Docker still lists {tasks} {} on the node ({}); if the machine is up, their containers may still run",
                 plural(*tasks, "task"),
                 join_names(services, NAMED)
             ),
-            Self::DataStays(data) => format!("data that stays on its disk: {}", join_names(data, NAMED)),
-            Self::LabelsLost(labels) => format!("its labels are lost: {}", join_names(labels, NAMED)),
-            Self::HasNoVote(votes) => format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members),
+            Self::DataStays(data) => format!("data left on the node's disk: {}", join_names(data, NAMED)),
+            Self::LabelsLost(labels) => format!("the node's labels are lost: {}", join_names(labels, NAMED)),
+            Self::HasNoVote(votes) => format!(
+                "the node is not part of the quorum: {} of {} managers stay reachable",
+                votes.reachable, votes.members
+            ),
             Self::NodeTakesNoTasks(standing) => format!("the node is {standing}: no task starts or stops now"),
-            Self::Evicts => "tasks that no longer fit stop at once, whatever `update_config` says".into(),
-            Self::RestartDelay => "a replacement starts after its restart delay, even if the old task still stops".into(),
+            Self::Evicts => {
+                "tasks whose constraints are no longer met stop at once, regardless of `update_config`".into()
+            }
+            Self::RestartDelay => {
+                "a replacement starts after its restart delay, even if the old task is still stopping".into()
+            }
         }
     }
 }
@@ -219,26 +308,26 @@ fn face(build: &BuildFace) -> String {
     match (&build.commit, build.age.map(age)) {
         (Some(commit), Some(age)) => format!("commit {commit} (built {age} ago)"),
         (Some(commit), None) => format!("commit {commit}"),
-        (None, Some(age)) => format!("the build of {age} ago"),
+        (None, Some(age)) => format!("a build from {age} ago"),
         (None, None) => "an undated build".to_owned(),
     }
 }
 
 fn redeploy(build: RedeployedBuild) -> &'static str {
     match build {
-        RedeployedBuild::SameDigest => "redeploys, with the same digest",
-        RedeployedBuild::TagUnmoved => "redeploys: its tag still names the same image",
-        RedeployedBuild::RunningBuild => "redeploys the build that runs; its tag names another one now",
-        RedeployedBuild::ResolvedDigest => "redeploys, with the digest that its tag names now",
-        RedeployedBuild::Newest => "redeploys, with the image that its tag names now",
-        RedeployedBuild::TagOnly => "redeploys, by tag only",
-        RedeployedBuild::Unknown => "the image that its tag names now is not known",
+        RedeployedBuild::SameDigest => "restarts with the same digest",
+        RedeployedBuild::TagUnmoved => "restarts; the tag still points to the same image",
+        RedeployedBuild::RunningBuild => "restarts with the running build; the tag now points to a different one",
+        RedeployedBuild::ResolvedDigest => "restarts with the tag's current digest",
+        RedeployedBuild::Newest => "restarts with the tag's current image",
+        RedeployedBuild::TagOnly => "restarts by tag, without a digest",
+        RedeployedBuild::Unknown => "the tag's current image is unknown",
     }
 }
 
 fn restarts(effect: TaskImpact, restarting_on: &[String], staying_on: &[String]) -> String {
     if effect.restarts == 0 && effect.stays == 0 {
-        return "no task runs: nothing restarts".into();
+        return "no task is running, so nothing restarts".into();
     }
     let mut text = format!("{}{}", effect.at_most(), counted(effect.restarts, "task restarts", "tasks restart"));
     // The new ones may start elsewhere.
@@ -261,59 +350,65 @@ fn on_nodes(names: &[String]) -> String {
 
 fn pull(bytes: Option<u64>) -> String {
     match bytes {
-        Some(bytes) => format!("a pull of ≤ {}, unless cached", size(bytes)),
-        None => "a pull, unless cached".into(),
+        Some(bytes) => format!("a pull of up to {} if not cached", size(bytes)),
+        None => "a pull if not cached".into(),
     }
 }
 
 fn all_at_once(cost: AllAtOnceCost) -> String {
     match cost {
-        AllAtOnceCost::RefusedForDatabase => "not all at once: it is a database".into(),
-        AllAtOnceCost::Nothing => "all at once costs nothing: none of those tasks stays up".into(),
+        AllAtOnceCost::RefusedForDatabase => "a database's tasks are never replaced all at once".into(),
+        AllAtOnceCost::Nothing => "all at once, with no extra downtime: none of the replaced tasks stays up".into(),
         AllAtOnceCost::Room(tasks) => {
-            format!("all at once needs room for {tasks} more until the old tasks have stopped")
+            format!("all at once: needs room for {tasks} more until the old tasks have stopped")
         }
         AllAtOnceCost::Outage => "all at once: the service will be down until the restored tasks run".into(),
         AllAtOnceCost::FewerTasks { stays, running } => {
-            format!("all at once: only {stays} of {running} run until the restored tasks do")
+            format!("all at once: only {stays} of {running} tasks keep running until the restored ones start")
         }
     }
 }
 
 fn delay_effect(waits: u32, least: Duration, whole_change: Duration) -> String {
-    let whole =
-        if whole_change > least { format!(", the whole change {} or more", span(whole_change)) } else { String::new() };
+    let whole = if whole_change > least {
+        format!(", and the whole change at least {}", span(whole_change))
+    } else {
+        String::new()
+    };
     match waits {
-        0 => ": Docker watches the new tasks that long, and none waits for it".into(),
-        1 => format!(": this takes {} or more{whole}", span(least)),
-        _ => format!(", {waits} times: this takes {} or more{whole}", span(least)),
+        0 => ": Docker monitors the new tasks for that long, but no task is delayed".into(),
+        1 => format!(": this takes at least {}{whole}", span(least)),
+        _ => format!(", {waits} times: this takes at least {}{whole}", span(least)),
     }
 }
 
 fn order(effect: &OrderEffect) -> String {
     match effect {
-        OrderEffect::CannotClash => "stays start-first: its tasks cannot clash".into(),
+        OrderEffect::CannotClash => "stays start-first: old and new tasks cannot clash".into(),
         OrderEffect::StartFirstRefused(why) => format!("stays stop-first: {why}"),
         OrderEffect::BecomesStopFirst { docker_rolls_back: true } => {
-            "stop-first stays in its update policy, unless Docker rolls back automatically: that restores start-first"
+            "the update policy stays stop-first afterwards, unless Docker rolls back automatically and restores \
+             start-first"
                 .into()
         }
         OrderEffect::BecomesStopFirst { docker_rolls_back: false } => {
-            "stop-first stays in its update policy, also if pinnace rolls back".into()
+            "the update policy stays stop-first afterwards, even if pinnace rolls back".into()
         }
         OrderEffect::BecomesStartFirst => {
-            "start-first stays in its update policy; a rollback restores the policy".into()
+            "the update policy stays start-first afterwards; a rollback restores the old policy".into()
         }
     }
 }
 
 fn credentials(choice: CredentialChoice, host: &str) -> String {
     match choice {
-        CredentialChoice::Yours => format!("yours for {host} replace any that the service has"),
-        CredentialChoice::Previous => format!("those of the previous spec, for {host}"),
-        CredentialChoice::YouHaveNone => format!("you have none for {host}; any that the service has stay"),
-        CredentialChoice::YoursUnused => format!("any that the service has; yours for {host} can be sent instead"),
-        CredentialChoice::NoneKnown => format!("none known for {host}, neither here nor in the service"),
+        CredentialChoice::Yours => format!("your credentials for {host} replace the service's"),
+        CredentialChoice::Previous => format!("the previous spec's credentials for {host} are used"),
+        CredentialChoice::YouHaveNone => format!("you are not logged in to {host}; the service keeps any that it has"),
+        CredentialChoice::YoursUnused => {
+            format!("the service keeps any that it has; you can send yours for {host} instead")
+        }
+        CredentialChoice::NoneKnown => format!("none found for {host}, on this machine or in the service"),
     }
 }
 
@@ -321,10 +416,11 @@ fn failure_policy(policy: &FailurePolicy) -> String {
     let action = match &policy.action {
         FailureAction::Rollback => "rolls back automatically",
         FailureAction::Pause => "pauses",
-        FailureAction::Continue => "continues with the others",
+        FailureAction::Continue => "continues with the other tasks",
         FailureAction::Other(other) => other,
     };
-    let on_failure = format!("on failure Docker {action}{}", if policy.is_default { " (the default)" } else { "" });
+    let on_failure =
+        format!("if a task fails, Docker {action}{}", if policy.is_default { " (the default)" } else { "" });
     if policy.tasks == 1 {
         return on_failure;
     }
@@ -335,7 +431,7 @@ fn failure_policy(policy: &FailurePolicy) -> String {
     };
     match policy.lost {
         Some(lost) => format!(
-            "{at_once}; {on_failure}; unless the image has a health check, {lost} of {} may be down by then",
+            "{at_once}; {on_failure}; unless the image has a health check, {lost} of {} tasks may be down by then",
             policy.tasks
         ),
         None => format!("{at_once}; {on_failure}"),
@@ -349,6 +445,6 @@ fn ended_slots(left: u64, slots: Option<&EndedSlots>) -> String {
         Some(slots) => {
             format!("{}; {} {}", list(&slots.ending), list(&slots.staying), if left == 1 { "stays" } else { "stay" })
         }
-        None => "the engine chooses which, and balances the nodes".into(),
+        None => "Docker chooses which ones, and keeps the nodes balanced".into(),
     }
 }

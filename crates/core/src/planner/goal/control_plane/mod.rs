@@ -21,7 +21,7 @@ use crate::text::command::Flag;
 use crate::text::{Hint, Problem};
 
 fn direct() -> Hint {
-    Flag::ViaDirect + " updates the services themselves"
+    Flag::ViaDirect + " updates the Swarm services directly"
 }
 
 /// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
@@ -36,12 +36,12 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         _ if input.options.via == Some(Via::ControlPlane) => {
             let hint = "leave out `--via`; afterwards "
                 + Command::Apply(input.group.to_string(), vec![Flag::ViaControlPlane])
-                + " makes it permanent";
-            return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
+                + " makes the change permanent";
+            return Err(Problem::new("only image changes can go through the control plane", hint));
         }
         _ if input.options.spec_file.is_some() => {
-            let hint = "leave it out, or edit the pins of a pgEdge database with `--via control-plane`";
-            return Err(Problem::new("`--spec` is only for a change through the control plane", hint));
+            let hint = "leave out `--spec`, or update a pgEdge database with `--via control-plane`";
+            return Err(Problem::new("`--spec` only applies to a change through the control plane", hint));
         }
         _ => None,
     };
@@ -49,8 +49,8 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
         Some(query) => query,
         _ if named.is_none() => return Ok(()),
         _ => {
-            let why = if is_database { "no control plane is known" } else { "it is not a pgEdge database" };
-            let hint = "name its control plane in `[[control_plane]]` of the configuration; " + direct();
+            let why = if is_database { "no control plane is known" } else { "the target is not a pgEdge database" };
+            let hint = "add the control plane to the configuration as `[[control_plane]]`; " + direct();
             return Err(Problem::new(why, hint));
         }
     };
@@ -67,9 +67,9 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     if let Some(activity) = managed.activity() {
         let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
         let hint = if input.is_rollback() && managed.open_update.is_some() {
-            "tell whoever started it: this plan cancels that task, which would go on to the next db node"
+            "tell whoever started the task: this plan cancels it before it reaches the next db node"
         } else {
-            "wait for it to finish: it replaces the specs of the services, and undoes what differs"
+            "wait for the task to finish: it rewrites the service specs, and would undo direct changes"
         };
         draft.findings.push(input.finding(severity, Code::ControlPlaneBusy, activity).hint(hint));
     }
@@ -86,7 +86,7 @@ fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDataba
         return None;
     }
     let pin = input.members().find_map(|service| managed.other_image(service))?;
-    let message = format!("the control plane's spec keeps {}, and its next task deploys that", short(pin));
+    let message = format!("the control plane's spec still has {}, which its next task will deploy", short(pin));
     let hint = Flag::ViaControlPlane + " changes the spec too";
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
 }
@@ -100,7 +100,8 @@ fn delegate(
     spec_file: Option<String>,
 ) -> Result<(), Problem> {
     if !managed.takes_images() {
-        let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
+        let why =
+            format!("control plane {} ignores images in a spec; version 0.10 or later is required", managed.version);
         return Err(Problem::new(why, direct()));
     }
     draft.want(input, FactQuery::Versions);
@@ -109,7 +110,7 @@ fn delegate(
         return Ok(());
     }
     if draft.steps.iter().any(|step| step.action == StepAction::Blocked) {
-        return Err(Problem::new("the spec can only be changed as a whole", "fix the other errors first"));
+        return Err(Problem::new("the database spec cannot be changed in part", "fix the other errors first"));
     }
     let targets = targets::find(input, draft, &managed.layout, named)?;
     let order: Vec<Part> = input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
@@ -152,7 +153,7 @@ fn delegate(
     obstacles::note_others(input, draft, &targets);
     draft.findings.extend(obstacles::needed_pin(input, &targets));
     if draft.steps.is_empty() {
-        let message = "the control plane's spec has these images already";
+        let message = "the control plane's spec already has these images";
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, message));
     }
     Ok(())

@@ -27,8 +27,11 @@ pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[R
     let mut posted = requests.iter().flat_map(|(parts, _)| parts).map(|part| &targets.parts[part]);
     let kept = posted.find_map(|target| Some((target.failing.as_ref()?, target)));
     let Some((name, target)) = kept else { return Ok(()) };
-    let why = format!("{name} is in trouble with {}, so the spec must not get that image", short(&target.wanted.runs));
-    Err(Problem::new(why, "first repair it, or go back with " + Command::rollback(&input.group.to_string())))
+    let why = format!(
+        "{name} is failing with {}, so that image must not go into the database spec",
+        short(&target.wanted.runs)
+    );
+    Err(Problem::new(why, "fix the service first, or roll back with " + Command::rollback(&input.group.to_string())))
 }
 
 /// Warns if the next task may deploy the image of a failed update once more. Only the first instance of the spec is spared that,
@@ -43,8 +46,8 @@ pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &Ma
     if matches!(db_nodes[..], [only] if is_first(only)) {
         return;
     }
-    let message = "the control plane's last update failed, and it may deploy that image once more before this one";
-    let hint = "choose a quiet time: pinnace would then cancel the task, and roll that instance back";
+    let message = "the control plane's last update failed, and it may deploy the failed image again before the new one";
+    let hint = "choose a quiet time; if that happens, pinnace cancels the task and rolls the instance back";
     let mut finding = input.finding(Severity::Warning, Code::ControlPlaneRestarts, message).hint(hint);
     if !db_nodes.is_empty() {
         finding.subject = join_names(&db_nodes, NAMED);
@@ -66,8 +69,8 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &T
         }
     }
     if !names.is_empty() && !draft.steps.is_empty() {
-        let message =
-            "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+        let message = "the control plane may restart these too, because their services differ from its spec \
+             (digest, platforms or force counter)";
         let finding =
             Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
         draft.findings.push(finding.hint("choose a quiet time; " + direct()));
@@ -78,7 +81,7 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &T
 pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Finding> {
     let mut wanted = targets.parts.values().map(|target| &target.wanted);
     let (runs, earlier) = wanted.find_map(|entry| Some((short(&entry.runs), short(entry.prevents.as_ref()?))))?;
-    let message = format!("the spec has to name {runs}: without a pin, the control plane would deploy {earlier}");
+    let message = format!("the spec must pin {runs}: without a pin, the control plane would deploy {earlier}");
     let hint = "clear that pin when you move to the next version of PostgreSQL";
     Some(input.finding(Severity::Info, Code::PinStays, message).hint(hint))
 }
@@ -98,7 +101,7 @@ pub(super) fn completes(
             Part::Service(id) => target.wanted.pin == layout.services[id],
         })
     };
-    let hint = "give the complete spec, as it was last sent, with `--spec FILE` or the setting `specs`; " + direct();
+    let hint = "pass the complete spec, as it was last sent, with `--spec FILE` or the `specs` setting; " + direct();
     match &managed.completion {
         Some(Err(why)) if managed.losses.is_empty() && input.options.spec_file.is_some() => {
             let message = format!("this update needs no spec file, and yours could not be used: {why}");
@@ -108,11 +111,14 @@ pub(super) fn completes(
         _ if managed.losses.is_empty() => Ok(None),
         Some(Ok(completion)) => {
             let (severity, hint) = if completion.lacks_secrets {
-                (Severity::Warning, "a secret that the file lacks is lost: make sure that there is none")
+                (
+                    Severity::Warning,
+                    "secrets that are missing from the file will be lost: make sure that the file has them all",
+                )
             } else {
                 (Severity::Info, "")
             };
-            let message = format!("takes from the file: {}", completion.taken.join("; "));
+            let message = format!("taken from the spec file: {}", completion.taken.join("; "));
             draft.findings.push(input.finding(severity, Code::SpecFromFile, message).hint(hint));
             Ok(None)
         }
@@ -143,5 +149,5 @@ pub(super) fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) ->
     let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
     let known = managed.versions.iter().cloned().collect::<Vec<_>>().join(", ");
     let why = format!("the control plane's manifest has no PostgreSQL {missing} with Spock {}", layout.spock_version);
-    Err(Problem::new(why, Hint::from(format!("choose an image of a version that it has ({known}); ")) + direct()))
+    Err(Problem::new(why, Hint::from(format!("choose an image of a version in the manifest ({known}); ")) + direct()))
 }

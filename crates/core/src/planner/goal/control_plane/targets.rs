@@ -136,7 +136,8 @@ fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarg
     let others: Vec<_> = services.iter().filter(|target| !is_same_pin(&target.wanted, &leader.wanted)).collect();
     if others.iter().any(|other| leader.is_chosen || rank(other) == rank(&leader)) {
         let db_node = member_of(leader.service);
-        let why = format!("the instances of {db_node} would have different images, and the spec has one");
+        let why =
+            format!("the instances of {db_node} would have different images, but the spec allows one per db node");
         return Err(Problem::new(
             why,
             "pin the db node instead of its services: " + Flag::Pin(format!("{db_node}=IMAGE")),
@@ -220,7 +221,7 @@ impl PinEdit<'_, '_> {
     /// Returns what gives a service the image of the manifest.
     fn of_manifest(&self, service: &Service) -> Result<Entry, Problem> {
         let runs = self.manifest_image(&self.after, service).ok_or_else(|| {
-            let why = format!("the manifest's image for {} is not known", member_of(service));
+            let why = format!("the version manifest has no known image for {}", member_of(service));
             Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
         })?;
         let Some(remembered) = self.remembered_build(service, &runs) else { return Ok(Entry::new(None, &runs)) };

@@ -44,7 +44,8 @@ pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service)
 pub(super) fn doubt(service: &Service) -> Option<Finding> {
     let has_check = matches!(service.health_check, HealthCheck::Defined { .. });
     (service.restart == RestartCondition::None && Workload::of_spec(service).is_none() && !has_check).then(|| {
-        let message = "it may be a job, but is treated as a server: nothing waits for it to finish";
+        let message =
+            "this may be a job, but is treated as a long-running service: the deploy does not wait for it to finish";
         let hint = "add `pinnace.workload: job` or `pinnace.workload: server` to its `deploy.labels`";
         about(service, Severity::Warning, Code::WorkloadUnknown, message).hint(hint)
     })
@@ -83,7 +84,7 @@ pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &Prop
 }
 
 pub(super) fn leave_alone(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) {
-    let message = "left out: this job has completed before, and a newer one has run since";
+    let message = "left out: this version of the job has already completed, and a newer one has run since";
     draft.findings.push(about(service, Severity::Info, Code::LeftOut, message));
     if input.world.timeline(service).job_state() == JobState::Running {
         draft.steps.push(watch_step(service, WatchReason::Unproven));

@@ -19,7 +19,7 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     draft.want_history(input, service);
     let is_parked = service.has_scheduler() && !service.mode.is_job() && service.mode != ServiceMode::Global;
     if would_rerun(input, service) && !is_parked {
-        let message = "it keeps its login, because a new one would run it again";
+        let message = "keeps its registry credentials, because sending new ones would run the job again";
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
     let mends = !input.deploys_file() && fails_to_pull(input, service);
@@ -32,21 +32,29 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         let is_resting = input.world.tasks(&service.id).iter().all(|task| task.state.is_over());
         step.add_notes((is_resting && service.mode != ServiceMode::Replicated(0)).then_some(Note::Parked));
     }
-    let roll_back = || Hint::from("roll it back first, unless it fails for lack of a login");
+    let roll_back = || Hint::from("roll the service back first, unless it is failing for lack of registry credentials");
     if mends && service.is_rollout_paused() {
-        let message = "with the login, Docker continues its paused update";
+        let message = "once the registry credentials are sent, Docker resumes the paused update";
         draft.findings.push(about(service, Severity::Info, Code::AlreadyFailing, message));
     }
     let harm = if mends {
         None
     } else if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
-        Some(("its rollout is paused, and the login would continue it", roll_back()))
+        Some(("the service's update is paused, and sending registry credentials would resume it", roll_back()))
     } else if input.world.state(&service.id).is_trouble() && service.has_new_revision() {
-        Some(("it is in trouble, and the login may overwrite the last copy of what worked", roll_back()))
+        Some((
+            "the service is failing, and sending registry credentials may overwrite the last copy of its working spec",
+            roll_back(),
+        ))
     } else if effect.restarts > 0 && Database::of(service).is_some() {
-        let hint =
-            "restart it first with " + Command::Redeploy(service.name.clone(), Vec::new()) + ", or send it no login";
-        Some(("it is a database, and a new login restarts a task that has outlived a change of its placement", hint))
+        let hint = "restart the service first with "
+            + Command::Redeploy(service.name.clone(), Vec::new())
+            + ", or do not send credentials";
+        Some((
+            "sending registry credentials restarts this database, because its placement has changed since its task \
+            started",
+            hint,
+        ))
     } else {
         None
     };

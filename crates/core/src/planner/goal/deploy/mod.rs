@@ -113,9 +113,9 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         source.skipped.push(name.clone());
     }
     for service in removed(input, proposal) {
-        let way_back = if input.world.keeps_releases() { "only a release" } else { "no rollback" };
-        let message =
-            format!("{} does not have it, so it is removed with its logs; {way_back} brings it back", input.source());
+        let way_back =
+            if input.world.keeps_releases() { "only a release can restore it" } else { "no rollback can restore it" };
+        let message = format!("not in {}, so the service and its logs are removed; {way_back}", input.source());
         let hint = "leave out `--prune` to keep it";
         draft.findings.push(about(service, Severity::Warning, Code::ServiceRemoval, message).hint(hint));
         let ends = input.world.health(&service.id).map_or(0, |health| health.running);
@@ -126,7 +126,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
     }
     sites::add(draft, &proposal.sites);
     if proposal.sends_logins && proposal.services.iter().all(|service| !service.has_login) {
-        let message = "you have no login for the registries of this file, so unchanged services get none";
+        let message = "you are not logged in to this file's registries, so unchanged services get no credentials";
         draft.findings.push(input.finding(Severity::Info, Code::LoginSent, message));
     }
     if draft.steps.iter().any(Step::changes_service) {
@@ -149,18 +149,18 @@ fn removed<'a>(input: &Inputs<'a>, proposal: &Proposal) -> impl Iterator<Item = 
 fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &ProposedService) -> Option<&'a Service> {
     let after = &proposed.after;
     let before = if let ServiceFate::Changed { before, .. } = &proposed.fate { before } else { after };
-    let rename = if input.restores_release() { "" } else { "rename it in the file, or " };
+    let rename = if input.restores_release() { "" } else { "rename the service in the file, or " };
     let (why, hint) = match input.world.services.get(&after.id) {
         _ if GroupKey::of(before) != *input.group => {
-            ("a service of this name exists outside the stack", format!("{rename}remove that service"))
+            ("a service of this name exists outside the stack", format!("{rename}remove the existing service"))
         }
         _ if std::mem::discriminant(&before.mode) != std::mem::discriminant(&after.mode) => (
-            "the engine does not change the mode of a service",
-            format!("{rename}remove it first: `docker service rm {}`", quoted(&after.name)),
+            "Docker cannot change the mode of an existing service",
+            format!("{rename}remove the existing service first: `docker service rm {}`", quoted(&after.name)),
         ),
         Some(service) if after.is_held() && input.world.has_leftover_hold(service) => (
-            "it still has the hold of a canary, so only its first tasks would change",
-            format!("end that first: {}", Command::rollback(&after.name)),
+            "the service is still held by an earlier canary, so only its first tasks would be updated",
+            format!("end the canary first: {}", Command::rollback(&after.name)),
         ),
         Some(service)
             if service.has_scheduler()
@@ -168,7 +168,7 @@ fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &Propos
         {
             return Some(service);
         }
-        _ => ("another tool has changed it meanwhile", "make the edit again".to_owned()),
+        _ => ("another tool has changed the service in the meantime", "run the command again".to_owned()),
     };
     draft.findings.push(Finding::new(Severity::Error, Code::EngineRefuses, member_of(after), why).hint(hint));
     None
@@ -217,11 +217,11 @@ fn push_rewrite(
         && let Some(mount) = mounts().filter(is_other).find(has_data)
     {
         let message = format!(
-            "it is a database, and {} replaces its mount {}: it may start on other data",
+            "{} replaces the mount {} of this database, which may then start on different data",
             input.source(),
             mount.key.name
         );
-        let hint = "check where the newest data is";
+        let hint = "check which mount has the newest data";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
     draft.findings.extend(stakes::moved_data_directory(service, after));

@@ -31,11 +31,16 @@ pub(super) fn explain(
 ) -> Vec<String> {
     draft.findings.extend(restored.lost.iter().filter_map(|lost| lost_resource(input, lost)));
     for name in &restored.unknown_parts {
-        let finding = Finding::new(Severity::Error, Code::PartMissing, clean(name), "this plan has no such part");
-        draft.findings.push(finding.hint("use a name from the plan, such as that of a variable"));
+        let finding = Finding::new(
+            Severity::Error,
+            Code::PartMissing,
+            clean(name),
+            "this plan restores no setting with that name",
+        );
+        draft.findings.push(finding.hint("use a name that the plan lists, such as an environment variable"));
     }
     for name in &restored.moved_networks {
-        let message = "it gets another subnet, because another network has its addresses now";
+        let message = "the network gets a new subnet, because another network now uses its addresses";
         draft.findings.push(Finding::new(Severity::Info, Code::PartMissing, clean(name), message));
     }
     for proposed in &proposal.services {
@@ -50,11 +55,12 @@ pub(super) fn explain(
         draft.findings.extend(newer_data(input, service));
         let host = ImageRef::parse(service.image()).map(|image| image.host).unwrap_or_default();
         if restored.without_login.contains(&service.name) {
-            let message = format!("its image needs a login for {host}, which no release keeps");
+            let message =
+                format!("the image needs registry credentials for {host}, and releases do not store credentials");
             let hint = format!("run {}", Command::Login(host.clone()));
             draft.findings.push(about(service, Severity::Error, Code::PartMissing, message).hint(hint));
         } else if proposed.has_login {
-            let message = format!("no release keeps a login, so it gets yours for {host}");
+            let message = format!("releases do not store registry credentials, so the service gets yours for {host}");
             draft.findings.push(about(service, Severity::Info, Code::PartMissing, message));
         }
     }
@@ -65,8 +71,8 @@ pub(super) fn explain(
         let SpecOutline { name, short_name, .. } = &service.spec;
         if scope.names(short_name, name) {
             let message = match service.workload {
-                Workload::Job => "left out: a job is neither run nor created again",
-                _ => "left out: it was not seen working in this release",
+                Workload::Job => "left out: a restore does not run or recreate jobs",
+                _ => "left out: the service was never seen working in this release",
             };
             draft.findings.push(Finding::new(Severity::Info, Code::LeftOut, clean(short_name), message));
             left_out.push(name.clone());
@@ -75,7 +81,7 @@ pub(super) fn explain(
     let newer = input.members_in(scope).filter(|service| release.service(&service.name).is_none());
     let newer: Vec<&String> = newer.map(|service| &service.name).collect();
     if !newer.is_empty() && !restored.choice.prune {
-        let message = format!("services that the release does not have stay: {}", join_names(&newer, NAMED));
+        let message = format!("services that are not in the release keep running: {}", join_names(&newer, NAMED));
         let hint = Command::Rollback(input.group.to_string(), vec![Flag::Release(release.number), Flag::Prune])
             + " removes them";
         draft.findings.push(input.finding(Severity::Info, Code::LeftOut, message).hint(hint));
@@ -105,8 +111,8 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
         .and_then(|release| release.service(&service.name))
         .is_some_and(|stored| stored.crashed_later)
     {
-        let message = format!("it was seen in a crash loop with release {number}");
-        let hint = Command::Releases(Some(input.group.to_string())) + " lists the others";
+        let message = format!("the service was in a crash loop with release {number}");
+        let hint = Command::Releases(Some(input.group.to_string())) + " lists the other releases";
         found.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
     }
     found
@@ -192,23 +198,26 @@ fn lost_resource(input: &Inputs<'_>, lost: &LostResource) -> Option<Finding> {
         (Resource::Network, true) => (
             Severity::Warning,
             &*format!("is no longer {}", lost.lost_protection.join(" or ")),
-            format!("after `docker network rm {name}`, the restore creates it as it was"),
+            format!("run `docker network rm {name}` first, and the restore recreates the network as it was"),
         ),
-        (_, true) => {
-            (Severity::Warning, "was created again since", "make sure that its content fits this release".to_owned())
-        }
+        (_, true) => (
+            Severity::Warning,
+            "has been recreated since this release",
+            "make sure that its content works with this release".to_owned(),
+        ),
         (Resource::Network, false) => (
             Severity::Error,
             "was removed",
             format!(
-                "create it again with the options that it had, such as `--internal`: `docker network create --driver overlay{label} {name}`"
+                "recreate the network with its original options, such as `--internal`: `docker network create \
+                 --driver overlay{label} {name}`"
             ),
         ),
         (_, false) => {
-            (Severity::Error, "was removed", format!("create it again: `docker {word} create{label} {name} FILE`"))
+            (Severity::Error, "was removed", format!("recreate it: `docker {word} create{label} {name} FILE`"))
         }
     };
     let finding =
-        Finding::new(severity, Code::PartMissing, clean(&lost.service), clean(&format!("its {word} {name} {what}")));
+        Finding::new(severity, Code::PartMissing, clean(&lost.service), clean(&format!("the {word} {name} {what}")));
     Some(finding.hint(clean(&hint)).on([lost.service.clone()]))
 }

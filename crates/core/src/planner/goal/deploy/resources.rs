@@ -16,7 +16,8 @@ fn name_clash(input: &Inputs<'_>, proposal: &Proposal, proposed: &ProposedServic
     let in_file = proposal.services.iter().map(|other| &other.after);
     let mut others = kept.chain(in_file.filter(|other| !input.options.left_out.contains(&other.name)));
     let other = others.find(|other| other.name != *name && other.name.eq_ignore_ascii_case(name))?;
-    let message = format!("Docker ignores the case of names, so this name is the same as {}", clean(&other.name));
+    let message =
+        format!("this name conflicts with {}, because Docker ignores case in service names", clean(&other.name));
     Some(Finding::new(Severity::Error, Code::EngineRefuses, clean(name), message).hint("rename one of the services"))
 }
 
@@ -35,13 +36,19 @@ pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal
     if !proposal.rotation.compared.is_empty() {
         let names = join_names(&proposal.rotation.compared, NAMED);
         let result = if proposal.kept_secrets.is_empty() { "" } else { "; a dry run cannot know the result" };
-        let rule = "and gets a new version if the engine refuses it";
-        inform(Code::Rotation, format!("a secret cannot be read, so its content is sent to {names}, {rule}{result}"));
+        let rule = "a secret whose content differs gets a new version";
+        inform(
+            Code::Rotation,
+            format!("secrets cannot be read, so Docker compares {names} with your content; {rule}{result}"),
+        );
     } else if !proposal.kept_secrets.is_empty() {
         let names = join_names(&proposal.kept_secrets, NAMED);
         inform(
             Code::SecretUnread,
-            format!("a secret cannot be read, so the engine compares {names} first; other content ends the deploy"),
+            format!(
+                "secrets cannot be read, so Docker compares {names} with your content first; a difference stops \
+                the deploy"
+            ),
         );
     }
     let old = proposal.rotation.superseded.iter().filter(|(resource, _)| *resource == Resource::Config);
@@ -54,7 +61,8 @@ pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal
         inform(
             Code::Rotation,
             format!(
-                "old configs are removed afterwards, unless a spec, a previous spec or a release uses them: {names}"
+                "old configs are removed afterwards, unless a service, its previous spec or a release uses them: \
+                 {names}"
             ),
         );
     }

@@ -37,14 +37,21 @@ pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Se
         let mut step = watch_step(service, WatchReason::Client);
         step.expects.was_failing = true;
         draft.steps.push(step);
-        let finding =
-            about(service, Severity::Info, Code::AlreadyFailing, "an earlier deploy broke it, and it has to recover");
+        let finding = about(
+            service,
+            Severity::Info,
+            Code::AlreadyFailing,
+            "broken by an earlier deploy, and must recover during this one",
+        );
         draft.findings.push(finding.service_hint(Hint::cause));
         return false;
     }
     let never_worked = workload == Workload::Server && never_worked(input, service, deployed);
-    let message =
-        if never_worked { "it has not worked since it was deployed" } else { "it is in trouble, and stays as it is" };
+    let message = if never_worked {
+        "the service has not worked since it was deployed"
+    } else {
+        "already failing, and this deploy does not change it"
+    };
     let finding = about(service, Severity::Info, Code::AlreadyFailing, message);
     draft.findings.push(finding.service_hint(Hint::cause));
     never_worked

@@ -32,18 +32,18 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
         }
         let (message, hint) = match (step.object(), input.world.service_named(&step.name)) {
             (Some(ObjectStep::CreateService { .. }), Some(_)) => (
-                "that deploy created it, and it stays",
+                "that deploy created the service, and the rollback does not remove it",
                 format!("`docker service rm {}` removes it", quoted(&step.name)),
             ),
             (Some(ObjectStep::RemoveService { .. }), None) => {
                 match input.world.releases(input.group).worked(&step.name).next() {
                     Some((release, _)) => (
-                        "that deploy removed it, and this plan does not bring it back",
-                        format!("{} does", Command::restore(&input.group.to_string(), release.number)),
+                        "that deploy removed the service, and this plan does not restore it",
+                        format!("{} restores it", Command::restore(&input.group.to_string(), release.number)),
                     ),
                     None => (
-                        "that deploy removed it, and it cannot be restored",
-                        format!("deploy the earlier file{}", keep_copies(input.world)),
+                        "that deploy removed the service, and it cannot be restored",
+                        format!("deploy the earlier stack file{}", keep_copies(input.world)),
                     ),
                 }
             }
@@ -110,10 +110,11 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     if !lost.is_empty() {
         let severity =
             if lost.iter().any(|change| change.key.is_in_template()) { Severity::Warning } else { Severity::Info };
-        let message = format!("this cannot be restored, and stays as it is: {}", PartChange::join(lost));
+        let message =
+            format!("these settings cannot be restored, and keep their current values: {}", PartChange::join(lost));
         draft.findings.push(
             about(service, severity, Code::PartMissing, message)
-                .hint(format!("deploy the earlier file to restore it{}", keep_copies(input.world))),
+                .hint(format!("deploy the earlier stack file to restore them{}", keep_copies(input.world))),
         );
     }
 }

@@ -53,21 +53,21 @@ pub(crate) fn build_to_keep(
         texts.iter().find(|text| facts.image(text).known().is_some()).and_then(|text| ImageRef::parse(text).ok())
     };
     if kept.is_none() {
-        let names = format!("`{}` names @{} now", tagged.tag_or_latest(), now.digest.short());
+        let names = format!("`{}` now points to @{}", tagged.tag_or_latest(), now.digest.short());
         let message = match digests.first() {
             Some(digest) => {
-                format!("@{} runs, but its registry does not serve it; {names}, another build", digest.short())
+                format!("the running build @{} is not in the registry; {names}, a different build", digest.short())
             }
-            None => format!("the build that runs is not known; {names}, which may be another"),
+            None => format!("the running build is unknown; {names}, which may be a different one"),
         };
-        let hint = "pin the build that you want, or take the tag's with `--newest`";
+        let hint = "pin the build that you want, or add `--newest` to use the tag's current build";
         draft.findings.push(about(service, Severity::Warning, Code::BuildUnknown, message).hint(hint));
         return None;
     }
     draft.kept_builds.insert(service.id.clone());
     if witnesses(input, service).len() > 1 {
         let message = format!(
-            "all tasks get the build of the newest one on {}; the others may run another",
+            "all tasks get the build of the newest task on {}; the other tasks may be running a different build",
             input.world.engine.host
         );
         draft.findings.push(about(service, Severity::Info, Code::BuildUnknown, message));

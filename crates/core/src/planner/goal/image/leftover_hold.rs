@@ -41,15 +41,15 @@ pub(crate) fn without_leftover_hold(
     let mut holds = input.history.newest_first().filter_map(|entry| entry.ticket.labels.former_hold());
     let order = if service.policy.start_first { "start-first" } else { "stop-first" };
     let (value, which) = match holds.find(|hold| hold.service == service.id) {
-        Some(hold) => (hold.own, "the policy from before that hold"),
-        None => (Some(default_policy(order)), "Docker's default policy, because its own is not known"),
+        Some(hold) => (hold.own, "the policy from before that canary"),
+        None => (Some(default_policy(order)), "Docker's default policy, because the original is unknown"),
     };
-    let message = format!("its update policy has the endless delay of an earlier hold; it gets {which}");
+    let message = format!("an earlier canary left an endless delay in the update policy; the service gets {which}");
     let waiting = effect(service, target, input.world.tasks(&service.id)).restarts;
     draft.findings.push(if *target == service.editable_fields && waiting > 0 {
-        let message = format!("{message}, and the stalled rollout continues");
+        let message = format!("{message}, and the stalled update continues");
         about(service, Severity::Warning, Code::LeftoverHold, message)
-            .hint("to go back instead, choose an image with " + Flag::To("IMAGE".to_owned()))
+            .hint("to roll back instead, choose an image with " + Flag::To("IMAGE".to_owned()))
     } else {
         about(service, Severity::Info, Code::LeftoverHold, message)
     });

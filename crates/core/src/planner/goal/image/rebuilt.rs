@@ -42,9 +42,9 @@ pub(crate) fn restart(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Servi
     draft.want(input, FactQuery::Local(id.to_string()));
     if facts.is_here(id.as_str()) == Some(false) {
         let message =
-            format!("{} names a later build now, and the engine no longer has the one that runs", short_named(&name));
+            format!("{} now points to a newer build, and Docker no longer has the running one", short_named(&name));
         let finding = about(service, Severity::Warning, Code::BuildUnknown, message);
-        draft.findings.push(finding.hint("take the later build with `--newest`"));
+        draft.findings.push(finding.hint("add `--newest` to use the newer build"));
         return false;
     }
     let target = with_image(&service.editable_fields, id.as_str(), None);
@@ -88,10 +88,10 @@ pub(crate) fn earlier_build(input: &Inputs<'_>, draft: &mut Draft<'_>, service: 
     draft.want(input, FactQuery::Local(id.clone()));
     if input.facts.is_here(&id) == Some(false) {
         let message =
-            format!("{} names a later build now, and the engine no longer has the one that ran", short_named(tag));
+            format!("{} now points to a newer build, and Docker no longer has the earlier one", short_named(tag));
         draft.findings.push(
             about(service, Severity::Error, Code::NoWayBack, message)
-                .hint("build the earlier version again, and deploy it"),
+                .hint("rebuild the earlier version, and deploy it"),
         );
     }
     Some(id)

@@ -21,7 +21,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     let Some(node) = world.nodes.get(id) else { return missing_node(draft, id) };
     let mut edits = labels.edits(node);
     if labels.are_on(node) {
-        let message = format!("it already has {}", labels.describe());
+        let message = format!("the node already has {}", labels.describe());
         draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), message));
         return draft.steps.push(Step { action: StepAction::None, ..edit_step(input, node, edits, Vec::new()) });
     }
@@ -67,9 +67,10 @@ fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, t
     // A machine that joined again has another id, and the same disk.
     let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
     if host != node.hostname {
-        let message = clean(&format!("it writes to {data}, which stays on {host}; it starts on {}", node.hostname));
+        let message =
+            clean(&format!("the service would start on {}, but its data in {data} stays on {host}", node.hostname));
         let finding = Finding::new(Severity::Warning, Code::DataStays, clean(&service.name), message);
-        let hint = "label the node that has the data, or make sure that this is shared storage";
+        let hint = "label the node that has the data, or make sure that the storage is shared";
         draft.findings.push(finding.hint(hint).on([node.hostname.clone()]));
     }
 }
@@ -79,9 +80,13 @@ fn later_evictions(world: &World, labelled: &Node) -> Option<Finding> {
     let evicted = tasks_on(world, &labelled.id).filter(|(service, _)| !satisfies(labelled, service));
     let names = Vec::from_iter(evicted.map(|(service, _)| clean(&service.name)).collect::<BTreeSet<_>>());
     names.first()?;
-    let message = "its tasks no longer fit this node, and stop as soon as it is active";
+    let message = "this node no longer meets the constraints, so the tasks stop as soon as the node is active";
     let finding = Finding::new(Severity::Warning, Code::TaskStranded, join_names(&names, NAMED), message);
-    Some(finding.hint("activate the node first: this plan then says where they go").on([labelled.hostname.clone()]))
+    Some(
+        finding
+            .hint("activate the node first; the plan then shows where the tasks move")
+            .on([labelled.hostname.clone()]),
+    )
 }
 
 /// Returns the pending and global tasks that a node accepts only with its new labels.
@@ -113,7 +118,7 @@ fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
         } else if loads.always_fits(service, &others, &[labelled]) {
             (TaskFate::Starts, "")
         } else {
-            (TaskFate::MayStart, "fits here, but perhaps not together with the others")
+            (TaskFate::MayStart, "this node has room for it, but perhaps not for all waiting tasks")
         };
         tasks.push(TaskForecast {
             task: String::new(),

@@ -50,7 +50,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
         None => history.newest_ended(),
     };
     let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
-        let message = "no change of nodes that can be undone";
+        let message = "there is no node change to undo";
         let hint = Hint::changes();
         return draft.findings.push(input.finding(Severity::Info, Code::NoWayBack, message).hint(hint));
     };
@@ -63,7 +63,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
     for (_, planned) in record.plan.active() {
         let Some(step) = planned.node() else { continue };
         if step.removes() {
-            let message = "it was removed from the swarm, which cannot be undone";
+            let message = "the node was removed from the swarm, which cannot be undone";
             let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
             draft.findings.push(finding.hint(REJOIN));
             continue;
@@ -95,9 +95,12 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
     let (done, open): (Vec<_>, Vec<_>) = targets.iter().copied().partition(|(node, action)| action.is_done(node));
     for (node, action) in done {
         let (path, value) = action.edit();
-        let state = if path == AVAILABILITY { format!("availability is `{value}`") } else { format!("is a {value}") };
-        let finding =
-            Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), format!("{state} already"));
+        let state = if path == AVAILABILITY {
+            format!("availability is already `{value}`")
+        } else {
+            format!("is already a {value}")
+        };
+        let finding = Finding::new(Severity::Info, Code::NothingToDo, input.node_name(node), state);
         draft.findings.push(finding);
         let step = edit_step(input, node, vec![action.spec_edit(value)], Vec::new());
         draft.steps.push(Step { action: StepAction::None, ..step });
@@ -147,7 +150,7 @@ pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut T
         return;
     }
     let (cause, places) = if draft.is_image_gone(input, service) {
-        ("its image cannot be pulled any more", landings(world, &task.group, service, service.image()))
+        ("its image can no longer be pulled", landings(world, &task.group, service, service.image()))
     } else if rejections::lacks_credentials(input.facts, &rejected) && world.running_tasks(&service.id).next().is_some()
     {
         // Docker keeps few ended tasks, so not every node's rejection is still listed.
@@ -439,7 +442,7 @@ mod tests {
         // What the plan says to move is what the change waits for.
         let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
-        assert_eq!(lines, [("briefly down", "web"), ("failed lately", "crashing")]);
+        assert_eq!(lines, [("briefly down", "web"), ("already failing", "crashing")]);
         assert_eq!(step.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
     }
 
@@ -480,10 +483,7 @@ mod tests {
                 Some(std::sync::Arc::new(RestartLimit { attempts: 0, window: std::time::Duration::ZERO }));
         });
         let now = planned(&world, &["a"], NodeAction::Drain).plan;
-        assert_eq!(
-            moved(&before, &now, &world).as_deref(),
-            Some("a drain of a would do something else to its tasks now")
-        );
+        assert_eq!(moved(&before, &now, &world).as_deref(), Some("draining a would now affect its tasks differently"));
         let drained = |node: &str| Node {
             availability: if node == "a" { Availability::Drain } else { Availability::Active },
             ..sample::node(node)
@@ -578,25 +578,40 @@ mod tests {
                 vec![("a", up), ("b", up), ("c", up), ("d", up), ("e", up)],
                 "a",
                 Demote,
-                "info: 4 managers tolerate no more losses than 3",
+                "info: 4 managers tolerate no more failures than 3",
             ),
-            (vec![("a", up), ("b", up), ("c", up)], "a", Demote, "warning: 2 managers remain, and neither may be lost"),
-            (vec![("a", up), ("b", up)], "a", Demote, "warning: 1 manager remains, and it may not be lost"),
-            (vec![("a", up), ("b", None)], "a", Demote, "error: it is the last manager"),
+            (
+                vec![("a", up), ("b", up), ("c", up)],
+                "a",
+                Demote,
+                "warning: 2 managers remain: the swarm loses its quorum if either one fails",
+            ),
+            (
+                vec![("a", up), ("b", up)],
+                "a",
+                Demote,
+                "warning: 1 manager remains: the swarm cannot be managed if it fails",
+            ),
+            (vec![("a", up), ("b", None)], "a", Demote, "error: the node is the last manager"),
             (
                 vec![("a", up), ("b", up), ("c", lost)],
                 "a",
                 Demote,
-                "error: 1 of 2 managers would be reachable: no majority",
+                "error: 1 of 2 managers would be reachable: no quorum",
             ),
-            (vec![("a", up), ("b", up), ("c", lost)], "c", Demote, "info: 2 managers remain, and neither may be lost"),
+            (
+                vec![("a", up), ("b", up), ("c", lost)],
+                "c",
+                Demote,
+                "info: 2 managers remain: the swarm loses its quorum if either one fails",
+            ),
             (
                 vec![("a", up), ("b", up), ("c", up), ("d", None)],
                 "d",
                 Promote,
-                "info: 4 managers tolerate no more losses than 3",
+                "info: 4 managers tolerate no more failures than 3",
             ),
-            (vec![("a", up), ("b", None)], "b", Demote, "info: is a worker already"),
+            (vec![("a", up), ("b", None)], "b", Demote, "info: is already a worker"),
         ] {
             assert_eq!(told(&nodes, name, action), [wanted], "{nodes:?} {name}");
         }
@@ -642,8 +657,7 @@ mod tests {
         let mut nodes: Vec<Node> = world.nodes.values().cloned().collect();
         nodes.iter_mut().find(|node| node.hostname == "c").unwrap().state = NodeState::Down;
         world.apply(Observation::Nodes(nodes), sample::NOW);
-        let unknown =
-            "it is not known whether n3 runs elsewhere: it may be down until this node is active again".to_owned();
+        let unknown = "n3 is not known to run elsewhere: it may be down until this node is active again".to_owned();
         assert_eq!(told(&world, &["a"]).0, [down("n1"), down("n2"), unknown]);
     }
 
@@ -670,13 +684,13 @@ mod tests {
         let wanted = [(Code::NodeRemoval, "c"), (Code::TaskStranded, "bound")];
         assert_eq!(codes, wanted.map(|(code, subject)| (Severity::Warning, code.name(), subject)));
         let notes = plan.steps[0].effect_texts().join("; ");
-        assert!(notes.contains("2 tasks on it (bound, web)") && notes.contains("disk=ssd"), "{notes}");
+        assert!(notes.contains("2 tasks on the node (bound, web)") && notes.contains("disk=ssd"), "{notes}");
         assert!(plan.is_irreversible() && plan.steps[0].edits()[0].after.is_none());
         for (change, why) in [
             (&(|node: &mut Node| node.state = NodeState::Ready) as &dyn Fn(&mut Node), "only a node that is down"),
             (&|node| node.state = NodeState::Unknown, "only a node that is down"),
-            (&|node| node.role = Role::Manager, "it is a manager"),
-            (&|node| node.reachability = Some("unreachable".into()), "it is a manager"),
+            (&|node| node.role = Role::Manager, "the node is a manager"),
+            (&|node| node.reachability = Some("unreachable".into()), "the node is a manager"),
         ] {
             let plan = removed(change);
             assert_eq!((plan.steps[0].action, plan.findings.len()), (StepAction::Blocked, 1));
@@ -731,7 +745,7 @@ mod tests {
         // It has another task elsewhere, and so only moves.
         edit(&mut world, &web, |tasks| tasks.push(sample::task("other", &web, "c", TaskState::Running, 60)));
         let now = planned(&world, &["a"], NodeAction::Drain).plan;
-        assert_eq!(moved(&before, &now, &world).as_deref(), Some("a drain of a would also stop web now"));
+        assert_eq!(moved(&before, &now, &world).as_deref(), Some("draining a would now also stop web"));
         assert_eq!(moved(&now, &before, &world), None, "a plan that names more than it stops does no harm");
     }
 }

@@ -57,7 +57,7 @@ pub(crate) fn dead_end_findings(
     let outcome = if others_go { "left out" } else { "nothing to do" };
     let none_known = |names: &[String]| match names {
         [] => "nothing to do: no such service".to_owned(),
-        _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
+        _ => format!("{outcome}: no earlier image of {} is known to have worked", names.join(", ")),
     };
     for DeadEnd { scope, cause, mut services } in dead_ends {
         let before = findings.len();
@@ -88,28 +88,28 @@ pub(crate) fn dead_end_findings(
                 + Flag::To("IMAGE".to_owned())
                 + "; "
                 + Command::History(Some(name.clone()))
-                + " lists them"
+                + " lists both"
         });
         let needless = match cause {
             DeadEndCause::RolledBackBy(change) => {
                 let change = input.history.name_of(&change);
-                Some(format!("the newest change, {change}, was a rollback, and what it restored is still deployed"))
+                Some(format!("the latest change, {change}, was already a rollback"))
             }
             DeadEndCause::TakenBack(Some(change)) => {
                 let change = input.history.name_of(&change);
-                Some(format!("the newest change, {change}, was already rolled back"))
+                Some(format!("the latest change, {change}, was already rolled back"))
             }
-            DeadEndCause::TakenBack(None) => Some(format!("the newest deploy was already rolled back in {names}")),
-            DeadEndCause::ImageStayed => Some(format!("the newest deploy replaced no image in {names}")),
+            DeadEndCause::TakenBack(None) => Some(format!("the latest deploy of {names} was already rolled back")),
+            DeadEndCause::ImageStayed => Some(format!("the latest deploy did not change the image of {names}")),
             DeadEndCause::OneShot => {
-                hint = format!("if that does no harm, ask for it: {}", Command::rollback(&name)).into();
+                hint = format!("if another run is harmless, roll it back by name: {}", Command::rollback(&name)).into();
                 let is_periodic = world
                     .service_named(&names)
                     .is_some_and(|service| world.timeline(service).workload == Workload::Periodic);
                 Some(if is_periodic {
-                    format!("a rollback of {names} would start a run")
+                    format!("rolling back {names} would start a run")
                 } else {
-                    format!("{names} runs once, and would run again")
+                    format!("{names} is a one-off service, and a rollback would run it again")
                 })
             }
             DeadEndCause::NoneKnown | DeadEndCause::Victim => world
@@ -124,21 +124,21 @@ pub(crate) fn dead_end_findings(
         }
         let parts_are_lost = services.iter().filter_map(|name| failed_revisions_differ(input, name)).max();
         let choose = Command::Revisions(name.clone())
-            + " lists what it had: choose one with "
+            + " lists earlier revisions: choose one with "
             + Flag::To("IMAGE".to_owned())
-            + ", or pin the image it should run";
+            + ", or pin the image that you want";
         let hint = match (offer, parts_are_lost) {
             (Some(offer), _) => offer.clone(),
             // Images are in the journal, and other parts are not.
             (None, Some(true)) => copy_is_gone(world, &name),
             (None, Some(false)) => {
-                choose + "; if more than the image changed, the copy of what worked is gone" + keep_copies(world)
+                choose + "; if more than the image changed, no copy of the working spec is left" + keep_copies(world)
             }
             (None, None) => match input.history.newest_first().next() {
                 Some(entry)
                     if entry.ticket.labels.kind() == Some(PlanKind::Scale.as_str()) && !entry.left_nothing() =>
                 {
-                    choose + "; " + Command::Undo(entry.ticket.name()) + " undoes the last scaling"
+                    choose + "; " + Command::Undo(entry.ticket.name()) + " undoes the last scale change"
                 }
                 _ => choose,
             },
@@ -150,7 +150,7 @@ pub(crate) fn dead_end_findings(
         }
         let (severity, message) = if parts_are_lost == Some(true) {
             let severity = if others_go { Severity::Info } else { Severity::Error };
-            (severity, format!("{outcome}: every revision of {names} that the engine still has failed"))
+            (severity, format!("{outcome}: all revisions of {names} that Docker still keeps have failed"))
         } else {
             (Severity::Info, none_known(&services))
         };

@@ -52,7 +52,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         && last.crashed_later
         && releases.present(&service.name).is_some_and(|present| present.state != last.spec.state)
     {
-        let message = format!("release {} is passed over: it was later seen in a crash loop", release.number);
+        let message =
+            format!("release {} is skipped: the service later went into a crash loop with it", release.number);
         draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
     }
 
@@ -64,24 +65,25 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     let (doubtful, bad): (Vec<_>, Vec<_>) = passed(&past, way).into_iter().partition(|passed| passed.may_have_worked);
     let reasons = describe_passed(input, &past, service, way, bad.iter().chain(doubtful.iter().skip(1)));
     if !reasons.is_empty() {
-        let message = format!("this goes back past {}", reasons.join("; and past "));
+        let message = format!("the rollback skips {}", reasons.join("; and "));
         draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
     }
     let Some(PassedDeploy { deploy, .. }) = doubtful.first() else { return };
     let has_target_image = is_named(deploy.image, &way.editable_fields.image);
     let name = clean(&apart(deploy.image, &way.editable_fields.image).0);
-    let choose =
-        |target: String| "if it did, choose it with " + Command::Rollback(service.name.clone(), vec![Flag::To(target)]);
+    let choose = |target: String| {
+        "if it did work, choose it with " + Command::Rollback(service.name.clone(), vec![Flag::To(target)])
+    };
     let (what, hint) = match revision_of(&past, deploy).filter(|_| deploy.is_previous_spec()) {
         Some(previous) if has_target_image => ("the previous spec".to_owned(), choose(previous.id())),
         Some(previous) => (name, choose(previous.id())),
         None if has_target_image || is_named(deploy.image, service.image()) => (
             format!("an update from {} ago", age(input.now.since(deploy.at))),
-            Hint::from("no copy of it is left: if you need it, deploy that stack file again"),
+            Hint::from("no copy of that spec is left: if you need it, deploy that stack file again"),
         ),
         None => (name, choose(deploy.image.to_owned())),
     };
-    let message = format!("this goes back past {what}, which may have worked");
+    let message = format!("the rollback skips {what}, which may have worked");
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));
 }
 
@@ -128,6 +130,6 @@ pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, servi
         Some(own) => own.entry.ticket.name(),
         None => format!("another tool's update from {} ago", age(input.now.since(later.at))),
     };
-    let message = format!("this also goes back past {name}, which came later");
+    let message = format!("the rollback also undoes {name}, which came later");
     draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
 }

@@ -48,7 +48,7 @@ pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_
 
 /// Asks for consent to undo other parts than the image, which is all that the verb otherwise takes from a healthy service.
 pub(super) fn unasked(service: &Service) -> Finding {
-    let message = "the last deploy changed no image, so this undoes its other edits";
+    let message = "the last deploy did not change the image, so this rollback undoes its other changes";
     about(service, Severity::Warning, Code::NoEarlierImage, message)
         .hint("if that is what you want, add `--last-deploy`")
 }
@@ -72,8 +72,10 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
     if left.is_empty() || input.options.rollback.last_deploy || !may_undo_last_deploy(input.world, service) {
         return None;
     }
-    let message =
-        format!("a newer edit stays, and Docker can no longer undo it after this rollback: {}", describe_edits(&left));
+    let message = format!(
+        "a newer change is kept, and Docker can no longer undo it after this rollback: {}",
+        describe_edits(&left)
+    );
     let finding = about(service, Severity::Info, Code::NewerEdit, message);
     Some(finding.service_hint(|name| {
         format!("to undo the last deploy instead, run {}", Command::Rollback(name.to_owned(), vec![Flag::LastDeploy]))
@@ -97,7 +99,7 @@ pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hin
         _ => Command::Line(format!("docker service rollback {}", quoted(&service.name))),
     };
     Some(
-        format!("its last update changed only {}; {command} undoes that", describe_edits(&service.previous_differs))
+        format!("the last update changed only {}; {command} undoes that", describe_edits(&service.previous_differs))
             .into(),
     )
 }

@@ -53,11 +53,12 @@ fn built_again(service: &Service) -> Option<Finding> {
         return None;
     }
     let message = format!(
-        "it was deployed again by the tag {}: if that was built again, the swarm has no name for the earlier build",
+        "the service was redeployed with the same tag, {}; if the tag was rebuilt, the swarm has no reference to the \
+         earlier build",
         image.short(true)
     );
     let hint = format!(
-        "find its id with `docker images --filter dangling=true` on its node, then {}",
+        "find the earlier image id with `docker images --filter dangling=true` on the service's node, then run {}",
         Command::Apply(service.name.clone(), vec![Flag::Pin("ID".to_owned()), Flag::Unverified])
     );
     Some(Finding::new(Severity::Info, Code::RunsByTag, member_of(service), message).hint(hint))
@@ -148,7 +149,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         draft.steps.iter().map(|step| step.name.clone()).filter(|name| !failed.contains(name)).collect();
     if !failed.is_empty() && !others.is_empty() {
         draft.findings.retain(|finding| !finding.is(Code::SameDeploy));
-        let message = "what goes back only with the rest of the deploy does not count as failed";
+        let message = "services that are only rolled back along with the deploy are not recorded as failed";
         draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message).on(others));
     }
     // A pin goes back only with its image.
@@ -167,7 +168,8 @@ fn with_last_primaries(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
         added.extend(last.filter(|last| is_chosen && !scope.holds(last) && targets::has_way_back(input, last)));
     }
     for last in &added {
-        let message = "it led last, and has the newest rows: it goes back too, and first";
+        let message =
+            "this member was the last primary and has the newest data, so it is rolled back too, before the others";
         draft.findings.push(about(last, Severity::Info, Code::MemberOrder, message));
     }
     added.first()?;
@@ -178,10 +180,11 @@ fn with_last_primaries(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
 pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
     let stays = is_spared(input, draft, scope, service) && input.world.timeline(service).workload != Workload::Periodic;
     if stays {
-        let finding = about(service, Severity::Info, Code::LeftOut, "left out: it runs once, and would run again");
-        draft.findings.push(
-            finding.service_hint(|name| format!("if that does no harm, ask for it: {}", Command::rollback(name))),
-        );
+        let finding =
+            about(service, Severity::Info, Code::LeftOut, "left out: a rollback would run this one-off service again");
+        draft.findings.push(finding.service_hint(|name| {
+            format!("if another run is harmless, roll it back by name: {}", Command::rollback(name))
+        }));
     }
     stays
 }
@@ -220,7 +223,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
             let image_only = input.options.rollback.image_only;
             let how =
                 if image_only { "`--with all` instead of `--image-only`".into() } else { Hint::from(Flag::WithAll) };
-            offer = Some(Hint::from(chosen.parts.describe(false)) + " changed: " + how + " takes that back");
+            offer = Some(Hint::from(chosen.parts.describe(false)) + " changed: " + how + " rolls that back");
             restores |= chosen.parts.restore.is_some();
             let reasons = stays(&chosen.parts).into_iter().collect();
             push_step(
@@ -300,7 +303,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
             |revision| revision.is_rolled_back,
         )
     {
-        let message = format!("{}, and this plan brings that back", rollback.describe());
+        let message = format!("{}, and this plan deploys it again", rollback.describe());
         let finding = about(service, Severity::Warning, Code::FailedHere, message);
         draft.findings.push(finding.service_hint(Hint::earlier_failure));
     } else {
@@ -348,7 +351,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
         && let Some(fact) = fact.known()
     {
         let message = format!(
-            "rolls back to a tag without a digest: a node that pulls it gets what the tag names now, @{}",
+            "the rollback target has no digest, so a node that pulls it gets the tag's current build, @{}",
             fact.digest.short()
         );
         draft.findings.push(Finding::new(Severity::Info, Code::RunsByTag, service.name.clone(), message));
@@ -368,15 +371,12 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
         found.extend(check::signatures::check(&case));
     } else {
         if unknown {
-            let message = format!("{} is not known to have run well here", image.short(false));
+            let message = format!("{} is not known to have worked here", image.short(false));
             let hint = |name: &str| {
-                "choose an image that ran ("
+                "choose an image that has worked ("
                     + Flag::To("IMAGE".to_owned())
-                    + "), or check this one: "
+                    + "), or check this one in "
                     + Command::History(Some(name.to_owned()))
-                    + " shows the history, "
-                    + Command::Logs(name.to_owned())
-                    + " the logs"
             };
             found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).service_hint(hint));
         }
@@ -409,10 +409,13 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         if !is_last_resort(way) {
             return;
         }
-        let message = format!("it is not known whether {} worked", way.name_beside(service));
+        let message = format!("pinnace has no record of whether {} worked", way.name_beside(service));
         let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
-        let hint =
-            if is_enabled { Hint::default() } else { Command::EnableReleases + " records from now on which ones work" };
+        let hint = if is_enabled {
+            Hint::default()
+        } else {
+            Command::EnableReleases + " starts recording which versions work"
+        };
         return draft.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message).hint(hint));
     }
     let is_warned =
@@ -423,11 +426,7 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         _ => return,
     };
     let hint = |name: &str| {
-        "make sure of it: "
-            + Command::Revisions(name.to_owned())
-            + " lists the revisions, "
-            + Command::Logs(name.to_owned())
-            + " shows the logs"
+        "check the revision first: " + Command::Revisions(name.to_owned()) + " lists the revisions and their outcomes"
     };
     draft.findings.push(about(service, Severity::Warning, code, message).service_hint(hint));
 }
@@ -443,14 +442,15 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     match is_known_beside_journal(input.world, input.group, service, &image.text) {
         Ok(true) => {}
         Ok(false) => {
-            let by = by().unwrap_or_else(|| "an entry that is not read".to_owned());
-            let message = format!("only the journal says that {} was here: {by}", image.without_digest());
+            let by = by().unwrap_or_else(|| "an entry that has not been read".to_owned());
+            let message =
+                format!("the only evidence that {} ran here is a journal entry: {by}", image.without_digest());
             let hint = |name: &str| {
                 "check the image and who wrote the entry: "
                     + Command::Inspect(image.text.clone())
                     + " shows the image, "
                     + Command::History(Some(name.to_owned()))
-                    + " the change"
+                    + " shows the change"
             };
             draft.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).service_hint(hint));
         }
@@ -461,7 +461,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     {
         let (to, from) = (image.repository(), present.repository());
         let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
-        let message = format!("goes back to another repository: {to} instead of {from}{by}");
+        let message = format!("rolls back to a different repository: {to} instead of {from}{by}");
         let hint =
             "check that this is the right repository: " + Command::Inspect(image.text.clone()) + " shows the image";
         draft.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));

@@ -43,12 +43,12 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
         draft.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(id), message));
     } else if ways.is_empty() && draft.wants.is_empty() {
         let finding =
-            Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
+            Finding::new(Severity::Error, Code::NoWayBack, clean(id), "Docker no longer has a copy of this revision");
         draft.findings.push(finding.hint(
             list_revisions(input, scope)
-                + " lists what is left; "
+                + " lists the remaining revisions; "
                 + Flag::To("IMAGE".to_owned())
-                + " restores an image alone"
+                + " restores only an image"
                 + keep_copies(input.world),
         ));
     }
@@ -67,10 +67,13 @@ fn replaced_revision(
     let all = revisions(input.world, service);
     let at = all.iter().position(|revision| revision.is(&step.from.image, &restore.from.copy));
     if at.is_none() && draft.wants.is_empty() {
-        let message = "the engine's copy of the revision before that change is gone";
+        let message = "Docker no longer has the revision from before that change";
         let finding = about(service, Severity::Error, Code::NoWayBack, message);
         draft.findings.push(finding.hint(
-            "deploy it again; " + Flag::To("IMAGE".to_owned()) + " restores its image alone" + keep_copies(input.world),
+            "deploy that revision again; "
+                + Flag::To("IMAGE".to_owned())
+                + " restores only the image"
+                + keep_copies(input.world),
         ));
     }
     at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
@@ -131,15 +134,15 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         }
     }
     if !ambiguous.is_empty() {
-        let finding = Finding::new(Severity::Error, Code::NoWayBack, clean(text), "it does not name exactly one build");
-        draft.findings.push(finding.hint(clean(&format!("write one of: {}", first_names(&Vec::from_iter(ambiguous))))));
+        let finding = Finding::new(Severity::Error, Code::NoWayBack, clean(text), "this matches more than one build");
+        draft.findings.push(finding.hint(clean(&format!("use one of: {}", first_names(&Vec::from_iter(ambiguous))))));
         return Vec::new();
     }
     if ways.is_empty() && draft.wants.is_empty() && !refuses_as_ambiguous(input, draft, text) {
         let message =
-            if is_present { "that is the image which runs" } else { "it names no earlier image, and no change" };
+            if is_present { "this image is already running" } else { "this matches no earlier image and no change" };
         let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
-        draft.findings.push(finding.hint(list_revisions(input, scope) + " lists its images"));
+        draft.findings.push(finding.hint(list_revisions(input, scope) + " lists the earlier images"));
     }
     ways
 }
@@ -221,7 +224,7 @@ fn listed_target(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, t
 pub(crate) fn refuses_as_ambiguous(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str) -> bool {
     let Err(several) = crate::journal::find_change([input.history], text) else { return false };
     let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
-    draft.findings.push(finding.hint("name one by its whole id"));
+    draft.findings.push(finding.hint("use the full id of the change"));
     true
 }
 

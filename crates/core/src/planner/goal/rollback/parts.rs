@@ -149,7 +149,7 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
             let fact = input.facts.exists(&query);
             draft.want(input, query);
             (fact.known() == Some(&false)).then(|| {
-                format!("the {} {name} was removed (a new one with that name does not replace it)", kind.word())
+                format!("the {} {name} was removed (a new one with the same name has a different id)", kind.word())
             })
         }
         PartReference::Network(id) => {
@@ -174,9 +174,9 @@ fn check_parts(
     is_known: bool,
 ) {
     let (severity, hint) = if parts.list.iter().any(|part| part.is_taken) {
-        (Severity::Warning, "this plan leaves that part as it is; deploy it again if the service needs it")
+        (Severity::Warning, "this plan leaves that setting unchanged; deploy it again if the service needs it")
     } else {
-        (Severity::Error, "nothing else is left to restore: deploy that part again")
+        (Severity::Error, "there is nothing else to restore: deploy that setting again")
     };
     let release =
         if input.world.keeps_releases() { "; or recreate it, and restore a release with `--release N`" } else { "" };
@@ -185,17 +185,20 @@ fn check_parts(
     );
     if parts.restore.is_some() && !is_known && lost.is_empty() {
         let message =
-            "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-        let hint = "select all parts to restore what ran (" + Flag::WithAll + ")";
+            "this combination of settings is not known to have run, and Docker may discard the earlier revision";
+        let hint = "to restore the revision exactly as it ran, select all settings (" + Flag::WithAll + ")";
         draft.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
     }
     let mounts: Vec<&str> =
         parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
     if !mounts.is_empty() && Database::of(service).is_some() {
-        let message =
-            format!("it is a database, and this restores the mount {}: it may start on other data", mounts.join(", "));
-        let hint =
-            "check where the newest data is, or leave the mount out (" + Flag::Without("mounts".to_owned()) + ")";
+        let message = format!(
+            "the rollback restores the mount {} of this database, which may then start on different data",
+            mounts.join(", ")
+        );
+        let hint = "check which mount has the newest data, or leave the mount out ("
+            + Flag::Without("mounts".to_owned())
+            + ")";
         draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
     }
 }
@@ -206,13 +209,17 @@ pub(crate) fn check_choices(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut seen = BTreeSet::new();
     let names: Vec<String> = parts.map(PlannedPart::name).filter(|name| seen.insert(name.clone())).collect();
     let hint =
-        if names.is_empty() { "only images differ".to_owned() } else { format!("choose among: {}", names.join(", ")) };
+        if names.is_empty() { "only images differ".to_owned() } else { format!("choose from: {}", names.join(", ")) };
     for choice in &input.options.rollback.parts {
         // Without a list of parts, a plan is about the image alone.
         let is_implied = choice.is_taken && ["all", "image"].contains(&choice.name.as_str());
         if draft.wants.is_empty() && !draft.used_choices.contains(&choice.name) && !is_implied {
-            let finding =
-                Finding::new(Severity::Error, Code::PartMissing, clean(&choice.name), "this plan has no such part");
+            let finding = Finding::new(
+                Severity::Error,
+                Code::PartMissing,
+                clean(&choice.name),
+                "this plan restores no setting with that name",
+            );
             draft.findings.push(finding.hint(hint.clone()));
         }
     }

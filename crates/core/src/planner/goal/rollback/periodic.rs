@@ -51,10 +51,11 @@ pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Tar
             || ways.iter().any(|(going, _)| going.id == service.id);
         if !is_known {
             let message = format!(
-                "it stays on {}: it has run since that deploy, so Docker no longer shows what it had before",
+                "stays on {}: the service has run since that deploy, so Docker no longer has its earlier spec",
                 short(service.image())
             );
-            let hint = format!("if the deploy changed it, deploy the earlier stack file{}", keep_copies(world));
+            let hint =
+                format!("if that deploy changed the service, deploy the earlier stack file{}", keep_copies(world));
             draft.findings.push(about(service, Severity::Info, Code::LeftOut, message).hint(hint));
         }
     }

@@ -28,7 +28,7 @@ pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Sever
         return cause_of_errors(input, service, Severity::Info);
     }
     let diagnosis = ServiceReport::of(input.world, input.facts, service).into_diagnosis();
-    let message = format!("its own rollback will likely not help; {}", diagnosis.suspects.first()?.headline());
+    let message = format!("rolling back this service is unlikely to help; {}", diagnosis.suspects.first()?.headline());
     Some(about(service, severity, Code::OtherCause, message).hint(diagnosis.next?.to_string()))
 }
 
@@ -39,7 +39,7 @@ fn cause_of_errors(input: &Inputs<'_>, service: &Service, severity: Severity) ->
     if !blamed.is_elsewhere() && !blamed.clears_deploy() {
         return None;
     }
-    let message = blamed.with_origin("its rollback may not help: it logs errors");
+    let message = blamed.with_origin("the rollback may not help: the service logs errors");
     let next = ServiceReport::of(input.world, input.facts, service).next?;
     Some(about(service, severity, Code::OtherCause, message).hint(next.to_string()))
 }
@@ -66,10 +66,10 @@ pub(crate) fn check_cause(
     {
         let is_healthy = !input.world.state(&service.id).is_trouble();
         let severity = if is_healthy && !is_named { Severity::Warning } else { Severity::Info };
-        let lead = if is_healthy { "it looks healthy, but " } else { "" };
+        let lead = if is_healthy { "the service looks healthy, but " } else { "" };
         let message = format!("{lead}its last deploy {}", blame(&diagnosis.victims));
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
-        let hint = Command::Why(victim.clone()) + " has the reasons";
+        let hint = Command::Why(victim.clone()) + " shows the evidence";
         draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint));
     } else if let Some(doubt) = doubt_about_deploy(input.world, service, goes_further) {
         draft.findings.push(about(

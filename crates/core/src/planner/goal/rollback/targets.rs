@@ -118,7 +118,7 @@ fn try_previous_spec(
     let previous = way.revision.as_deref();
     if previous.is_none() && service.has_new_revision() {
         // The check of its image warns that it is not known to have run.
-        let message = "the previous spec is passed over, because it failed too";
+        let message = "the previous spec is skipped, because it failed too";
         draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
         return Some((service.clone(), way));
     }
@@ -138,12 +138,12 @@ fn try_previous_spec(
                 + Command::Logs(name.to_owned())
                 + " shows the logs, and "
                 + Command::Revisions(name.to_owned())
-                + " what it had"
+                + " lists the earlier revisions"
                 + keep_copies(input.world)
         }
     };
     let target = if previous.is_some() {
-        "the previous spec, as Docker's rollback would".to_owned()
+        "the previous spec, like `docker service rollback`".to_owned()
     } else {
         way.name_beside(service)
     };
@@ -270,7 +270,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
     };
     if !is_whole {
         for (service, way) in others.extract_if(.., |(service, _)| periodic::is_idle(input, service)) {
-            let message = "it is periodic, and goes back with the rest of its deploy; no run starts now";
+            let message = "this periodic service is rolled back with the rest of the deploy; no run starts now";
             draft.findings.push(about(&service, Severity::Info, Code::SameDeploy, message));
             ways.push((service, way));
         }
@@ -284,16 +284,20 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
         return;
     }
     let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
-    let likely = if deploy.is_some() { "" } else { "it is likely that " };
-    let changed = format!("{likely}the same deploy also changed {}", join_names(&names, NAMED));
+    let names = join_names(&names, NAMED);
+    let changed = if deploy.is_some() {
+        format!("the same deploy also changed {names}")
+    } else {
+        format!("the same deploy likely also changed {names}")
+    };
     if is_whole {
-        let message = format!("{changed}; what goes back only for that does not count as failed");
+        let message = format!("{changed}; services that are only rolled back along with it are not recorded as failed");
         let finding = input.finding(Severity::Info, Code::SameDeploy, message);
         draft.findings.push(finding.on(others.iter().map(|(service, _)| service.name.clone())));
         ways.extend(others);
     } else {
-        let message = format!("{changed}; this plan leaves what runs alone");
-        let hint = Flag::WholeDeploy + " rolls all of it back";
+        let message = format!("{changed}, which this plan does not roll back");
+        let hint = Flag::WholeDeploy + " rolls back the whole deploy";
         draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message).hint(hint));
     }
 }
