@@ -52,7 +52,7 @@ impl ProgramLog {
             } else if let Err(error) = file.write(line)
                 && !std::mem::replace(&mut is_reported, true)
             {
-                report(format!("the log {} cannot be written: {error}", file.path.display()));
+                report(format!("cannot write the log {}: {error}", file.path.display()));
             }
             ControlFlow::Continue(())
         });
@@ -94,7 +94,7 @@ fn report(text: String) {
 }
 
 fn notice(text: &str) -> Msg {
-    let hint = "free space, or name another file with --log".to_owned();
+    let hint = "free up disk space, or choose another file with --log".to_owned();
     Msg::Notice(Notice { at: now(), severity: Severity::Warning, text: text.to_owned(), hint })
 }
 

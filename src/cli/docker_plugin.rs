@@ -64,10 +64,10 @@ pub(super) fn answer() -> Option<Exit> {
 }
 
 fn command(args: &[OsString]) -> Result<Command, Failure> {
-    let hint = "leave it out, or run `pinnace` without `docker`";
+    let hint = "remove the flag, or run `pinnace` without `docker`";
     let docker = DockerArgs::try_parse_from(args).map_err(|error| {
         let first = error.to_string().lines().next().unwrap_or_default().replace("error: ", "");
-        usage(format!("a flag of docker cannot be used: {first}"), hint)
+        usage(format!("cannot use a Docker CLI flag: {first}"), hint)
     })?;
     let mut command = Command::new(std::env::current_exe().unwrap_or_else(|_| PathBuf::from(&args[0])));
     command.arg0("pinnace");
@@ -81,8 +81,11 @@ fn command(args: &[OsString]) -> Result<Command, Failure> {
     if let Some(folder) = files.first().and_then(|(path, _)| path.parent()) {
         // The variable can name no single files.
         if files.iter().any(|(path, name)| **path != folder.join(name)) {
-            let hint = "make a context of them with `docker context create`, and use that";
-            return Err(usage("the certificates must be ca.pem, cert.pem and key.pem of one folder", hint));
+            let hint = "create a context for these certificates with `docker context create`, and use that context";
+            return Err(usage(
+                "the certificates must be named ca.pem, cert.pem and key.pem, and be in the same folder",
+                hint,
+            ));
         }
         command.env("DOCKER_CERT_PATH", Path::new(".").join(folder));
     }

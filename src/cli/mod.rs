@@ -133,7 +133,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     let name: String = format!("{chosen:?}").chars().take_while(|character| character.is_alphanumeric()).collect();
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
     let done = match chosen {
-        _ if is_misplaced => Err(usage("`--record` is for the console", "use it as `pinnace --record FILE`")),
+        _ if is_misplaced => Err(usage("`--record` works only with the console", "use it as `pinnace --record FILE`")),
         one if cli.common.names_several() && several_clusters::reads_each(&one) => {
             Box::pin(several_clusters::run(&cli, &one)).await
         }
@@ -158,7 +158,9 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Console(shown) => Box::pin(console(cli, shown.record)).await,
         Verb::Demo(args) => Box::pin(demo::run(cli, args)).await,
         Verb::Replay { file } => replay::run(&cli.out, &file).await,
-        Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, status::View::Services, json).await,
+        Verb::Status { group, ask, json } => {
+            status::run(cli, group.as_deref(), ask, status::View::Services, json).await
+        }
         Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
         Verb::Tasks { target } => live::tasks::run(cli, target.as_deref()).await,
@@ -188,7 +190,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         {
             let level = pin_args
                 .update
-                .ok_or_else(|| usage("`--on-failure alone` is for updates", "add `--update LEVEL`"))?
+                .ok_or_else(|| usage("`--on-failure alone` requires `--update`", "add `--update LEVEL`"))?
                 .into();
             let (targets, skip, output) = (vec![group], pin_args.skip, refresh::Output::of(json, false));
             let asked = refresh::Asked { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
@@ -256,7 +258,10 @@ async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Fail
         return demo::console(&cli.common, cli.given.clone(), record).await;
     }
     let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
-    console_exit(crate::console::console(parts).await, "use `pinnace status` or another command: they need no terminal")
+    console_exit(
+        crate::console::console(parts).await,
+        "use a command such as `pinnace status`, which works without a terminal",
+    )
 }
 
 /// Reports how the console ended; `hint` is for one that could not start.

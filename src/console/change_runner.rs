@@ -46,9 +46,9 @@ pub(super) async fn carry_out(
         Ok(Err(refusal)) => return refuse(Problem::new(refusal.to_string(), refusal.hint())),
         Ok(Ok(RunOutcome::Ended(state))) => state.label().to_owned(),
         Ok(Ok(RunOutcome::Detached)) => "detached: you can resume it from any manager node".to_owned(),
-        Ok(Ok(RunOutcome::Lost(why))) => format!("another owner has it now: {why}"),
+        Ok(Ok(RunOutcome::Lost(why))) => format!("taken over by another pinnace process: {why}"),
         Ok(Ok(RunOutcome::Unfinished(why))) => format!("unfinished: {why}"),
-        Err(error) => format!("stopped by an internal error of pinnace: {error}"),
+        Err(error) => format!("stopped by an internal error in pinnace: {error}"),
     };
     inbox.send(Msg::ChangeEnded { cluster, change, text });
 }

@@ -345,7 +345,7 @@ async fn keep_drafts(mut queue: mpsc::UnboundedReceiver<DraftOrder>, inbox: MsgS
         };
         if let Err(error) = kept {
             let text = format!("cannot save the draft of {group}: {error}");
-            inbox.send(notice(Severity::Warning, text, "apply it before you quit: it is only in memory".into()));
+            inbox.send(notice(Severity::Warning, text, "apply the draft before you quit, or it will be lost".into()));
         }
     }
 }

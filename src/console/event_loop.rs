@@ -155,7 +155,7 @@ fn perform(
             Effect::Suspend => state.model.note(Notice {
                 at: now(),
                 severity: Severity::Warning,
-                text: "not suspended: no shell here could continue it".to_owned(),
+                text: "cannot suspend: there is no shell to resume pinnace from".to_owned(),
                 hint: "start pinnace from a shell".to_owned(),
             }),
             Effect::Notify(text) => console.notify(state.model.config.settings.notify, &text)?,

@@ -48,11 +48,11 @@ impl LayoutWriter {
                 let write = move || private_folder(&folder).and_then(|()| replace(&folder.join(NAME), &text));
                 let written = spawn_blocking(write).await;
                 if let Ok(Err(error)) = written {
-                    let text = format!("cannot save the layout of the console: {error}");
+                    let text = format!("cannot save the console's layout: {error}");
                     inbox.send(notice(
                         Severity::Warning,
                         text,
-                        "the next console starts with the default layout".into(),
+                        "the console will start with the default layout next time".into(),
                     ));
                 }
             }

@@ -105,7 +105,7 @@ impl Player {
         }
         let (rows, columns) = self.screen().size();
         if rows > height || columns > width {
-            parts.push(format!("{columns}x{rows} cut to {width}x{height}"));
+            parts.push(format!("{columns}x{rows} cropped to {width}x{height}"));
         }
         if let Some(line) = self.recording.unreadable.first() {
             parts.push(format!("line {line} cannot be read"));
@@ -222,6 +222,9 @@ mod tests {
 
     #[test]
     fn a_smaller_terminal_is_named() {
-        assert_eq!(player(&[0, 3700]).status((60, 20), 0)[1..], ["00:00:00", "0:00 of 1:01:40", "80x24 cut to 60x20"]);
+        assert_eq!(
+            player(&[0, 3700]).status((60, 20), 0)[1..],
+            ["00:00:00", "0:00 of 1:01:40", "80x24 cropped to 60x20"]
+        );
     }
 }

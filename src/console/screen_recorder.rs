@@ -82,7 +82,7 @@ impl ScreenRecorder {
         let seconds = Duration::from_millis(self.last).as_secs_f64();
         let Ok(line) = serde_json::to_string(&(seconds, kind, data)) else { return };
         if self.writer.send((line + "\n").into_bytes()) == Err(Unwritten::Behind) {
-            self.inbox.send(ended("the disk does not keep up"));
+            self.inbox.send(ended("the disk is too slow"));
             self.writer = BackgroundWriter::ended();
         }
     }
@@ -95,9 +95,9 @@ impl Drop for ScreenRecorder {
 }
 
 fn full() -> io::Error {
-    io::Error::other(format!("it has {}", size(LARGEST)))
+    io::Error::other(format!("the file reached the limit of {}", size(LARGEST)))
 }
 
 fn ended(why: &str) -> pinnace_tui::msg::Msg {
-    notice(Severity::Warning, format!("the recording ends here: {why}"), String::new())
+    notice(Severity::Warning, format!("recording stopped: {why}"), String::new())
 }

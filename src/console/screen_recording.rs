@@ -56,11 +56,11 @@ impl ScreenRecording {
     /// If the first line is not that of a recording.
     pub fn read(text: &str) -> Result<Self, String> {
         let mut lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
-        let (first, _) = lines.next().ok_or("it is empty")?;
+        let (first, _) = lines.next().ok_or("the file is empty")?;
         let header: Header =
-            serde_json::from_str(first).map_err(|error| format!("line 1 is not a recording's header: {error}"))?;
+            serde_json::from_str(first).map_err(|error| format!("line 1 is not a valid recording header: {error}"))?;
         if header.version != 2 {
-            return Err(format!("line 1: version {} of the format is not known; version 2 is", header.version));
+            return Err(format!("line 1: format version {} is not supported, only version 2", header.version));
         }
         let began = header.timestamp.and_then(|at| at.checked_mul(1000)).map(Time);
         let size = drawable(header.width, header.height);
@@ -127,11 +127,11 @@ mod tests {
     #[test]
     fn another_file_is_refused_with_its_line() {
         for (text, why) in [
-            ("", "it is empty"),
-            ("hello", "line 1 is not a recording's header: expected value at line 1 column 1"),
+            ("", "the file is empty"),
+            ("hello", "line 1 is not a valid recording header: expected value at line 1 column 1"),
             (
                 "{\"version\": 3, \"width\": 80, \"height\": 24}",
-                "line 1: version 3 of the format is not known; version 2 is",
+                "line 1: format version 3 is not supported, only version 2",
             ),
         ] {
             assert_eq!(ScreenRecording::read(text).unwrap_err(), why);

@@ -20,7 +20,7 @@ impl ScreenValues {
     /// Reads the values of a step's parts, in place of the earlier ones; the error is a sentence for the operator.
     pub(super) async fn read(&self, docker: &Docker, step: &ImageStep) -> Result<(), String> {
         let values = docker.part_values(step).await.map_err(|fault| fault.to_string())?;
-        let values = values.ok_or("the engine no longer has a copy of the earlier revision")?;
+        let values = values.ok_or("Docker no longer has a copy of the earlier revision")?;
         let shown = |PartValues { part, now, earlier }| ShownValues {
             service: step.service.clone(),
             key: part.key,

@@ -142,7 +142,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     }
     let told = inbox.clone();
     install_panic_hook(move |panic| {
-        let text = format!("internal error of pinnace: {panic}");
+        let text = format!("internal error in pinnace: {panic}");
         told.send(Msg::Notice(Notice { at: clock::now(), severity: Severity::Error, text, hint: String::new() }));
     });
     let notices = inbox.clone();
@@ -160,7 +160,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
             Ok(Some(layout)) => layout.restore(&mut state, parts.is_named),
             Ok(None) => {}
             Err(text) => {
-                let hint = "the next change of the layout replaces it".to_owned();
+                let hint = "the file will be replaced when you next change the layout".to_owned();
                 state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
             }
         }

@@ -48,7 +48,7 @@ impl TaskShell {
         Self {
             modes,
             program: program
-                .inspect_err(|error| ask_for_enter(&format!("A shell needs the `{name}` program: {error}.")))
+                .inspect_err(|error| ask_for_enter(&format!("Cannot run `{name}` to open a shell: {error}.")))
                 .ok(),
         }
     }
@@ -62,7 +62,7 @@ impl TaskShell {
         self.program = None;
         if !status.success() {
             ask_for_enter(&format!(
-                "It ended with {status}. If the node was not reached, set `node_host` in config.toml."
+                "The shell ended with {status}. If the node could not be reached, set `node_host` in config.toml."
             ));
         }
         Ok(status.success())

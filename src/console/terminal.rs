@@ -65,13 +65,13 @@ impl ConsoleTerminal {
             return Err(io::Error::new(
                 io::ErrorKind::Unsupported,
                 "the console needs a terminal, but stdin or stdout is not one (over ssh, use `ssh -t`); \
-                 `pinnace status` needs none",
+                 `pinnace status` works without a terminal",
             ));
         }
         if std::env::var_os("TERM").is_some_and(|term| term == "dumb") {
             return Err(io::Error::new(
                 io::ErrorKind::Unsupported,
-                "the console needs a terminal that can move its cursor, and TERM says that this one cannot; `pinnace status`, \
+                "the console needs a terminal that can move its cursor, but TERM is `dumb`; `pinnace status`, \
                  `plan`, `apply`, `rollback`, `events` and `logs` print plain lines",
             ));
         }

@@ -21,7 +21,7 @@ impl EffectRunner {
             inbox.send(match private_folder(&state).and_then(|()| replace(&path, &text)) {
                 Ok(()) => Msg::CopyKept(path.display().to_string()),
                 Err(error) => {
-                    notice(Severity::Warning, format!("copied, but not kept in a file: {error}"), String::new())
+                    notice(Severity::Warning, format!("copied, but not saved to a file: {error}"), String::new())
                 }
             });
         });

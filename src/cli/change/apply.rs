@@ -44,14 +44,14 @@ pub async fn apply(
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
         if pin_args.is_some() || *ways != PlanArgs::default() {
-            let hint = "give them to the command that saves the plan";
-            return Err(usage("a saved plan accepts no edits and no plan options", hint));
+            let hint = "pass these options when you save the plan";
+            return Err(usage("a saved plan cannot be combined with pin edits or plan options", hint));
         }
         let drawn = PlanWithInput::from_file(&session, &mut world, Path::new(group)).await?;
         // A stale plan is not even shown.
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
-            let hint = "plan again with the command that saved it".to_owned();
+            let hint = "run the command that saved the plan again".to_owned();
             return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
         }
         drawn
@@ -250,8 +250,11 @@ pub(super) async fn carry_out(
     }
     signals.abort();
     let outcome = running.await.map_err(|error| Failure {
-        message: format!("an internal error of pinnace stopped the change: {error}"),
-        hint: format!("{} says how far it got, and takes it over", Command::Resume(plan.change_name(), Vec::new())),
+        message: format!("an internal error in pinnace stopped the change: {error}"),
+        hint: format!(
+            "{} shows how far the change got, and lets you take over",
+            Command::Resume(plan.change_name(), Vec::new())
+        ),
         exit: Exit::Partial,
     })??;
     Ok((progress, outcome))
@@ -262,7 +265,10 @@ async fn stop_on_signal(out: Printer, orders: mpsc::UnboundedSender<SentCommand>
     let Ok(mut signals) = EndSignals::listen() else { return std::future::pending().await };
     let signal = Some(signals.next().await);
     let echo = crate::cli::docker_cancel::note_signal();
-    out.remark("stopping after the current service: the engine cannot stop within a service. A second signal detaches from the change at once");
+    out.remark(
+        "stopping after the current service, because Docker cannot stop an update halfway; interrupt \
+     again to detach immediately",
+    );
     let _ = orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
     if let Some(echo) = echo {
         let _ = tokio::time::timeout(echo, signals.next()).await;

@@ -165,7 +165,7 @@ fn apply_allowances(findings: &mut [Finding], allow: &[Code]) -> Exit {
             finding.severity = Severity::Warning;
             finding.guess = Some(Guess::Allowed);
             finding.shared_hint = None;
-            finding.hint = "you allowed this".into();
+            finding.hint = "allowed by `--allow`".into();
         } else {
             exit = Exit::Trouble;
         }
@@ -179,7 +179,7 @@ pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
         ("all", _) => Code::ALL.to_vec(),
         (_, Some(code)) => vec![code],
         (_, None) => {
-            return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings + " lists them"));
+            return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings + " lists all findings"));
         }
     };
     if json {

@@ -45,7 +45,7 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
         }
     }
     if out.has_failed() {
-        out.remark(&format!("change {change} ran without its output: {}", result.label()));
+        out.remark(&format!("the output of change {change} could not be written; outcome: {}", result.label()));
     }
     let mut hints = if is_done { Vec::new() } else { hints_after_failure(session, result, json) };
     hints.extend(undone_by_control_plane(result).filter(|_| is_done));
@@ -102,7 +102,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             document.labelled(6, &std::mem::take(&mut lines));
             document.paragraph(
                 Tone::Warning.of("  ! "),
-                format!("{}: still in trouble after the rollback", step.named(naming)),
+                format!("{}: still failing after the rollback", step.named(naming)),
             );
         }
         lines.extend(diagnosis.iter().flat_map(|found| found.lines()));
@@ -122,7 +122,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     {
         document.paragraph(
             Tone::Warning.of("  ! "),
-            format!("what this deploy created stays: {}", result.created.join(", ")),
+            format!("created by this deploy and not removed: {}", result.created.join(", ")),
         );
     }
     document
@@ -197,7 +197,7 @@ impl Ending<'_> {
         let stream = match outcome.verdict {
             Verdict::Done => {
                 let took = self.took.map(|took| format!(" in {}", span(took))).unwrap_or_default();
-                let kept = self.release.map(|number| format!(", kept as release {number}")).unwrap_or_default();
+                let kept = self.release.map(|number| format!(", stored as release {number}")).unwrap_or_default();
                 let rest = match outcome.next.first() {
                     Some(next) => format!("{took}{kept}; {next}"),
                     None => format!("{took}{kept} ({change})"),

@@ -7,14 +7,14 @@ use pinnace_core::text::sanitize::quoted;
 use pinnace_core::wire::v1::{Choice, UpdateOffer};
 use pinnace_core::world::{World, selector};
 
-use super::planning::PlanWithInput;
 use super::apply;
+use super::planning::PlanWithInput;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Document;
 
-const EFFECT: &str = "finish the update: Docker replaces the tasks that are still old";
+const EFFECT: &str = "finish the update: Docker replaces the remaining old tasks";
 
 /// Returns the service of this name, or of this stack, whose update is paused. An unfinished change of the stack comes first.
 ///
@@ -58,7 +58,7 @@ pub(super) fn offer(session: &Session, service: &Service, json: bool) -> Exit {
         document.title(&format!("Docker has paused the update of {}", service.name));
         document.gap();
         document.choice(&Command::FinishUpdate(service.name.clone()), EFFECT);
-        document.choice(&Command::rollback(&service.name), "roll back to what worked");
+        document.choice(&Command::rollback(&service.name), "roll back to the last working revision");
         session.out.print(&document);
     }
     Exit::Choice

@@ -42,12 +42,12 @@ pub async fn edited(
 ) -> Result<EditedPinDoc, Failure> {
     if let Some(file) = &edit.pins {
         if *scope != Scope::Group {
-            let hint = format!("name the group, {}, or use `--pin`", quoted(&group.to_string()));
-            return Err(usage("`--pins` replaces the pins of a whole group, not those of one service", hint));
+            let hint = format!("specify {} instead of the service, or use `--pin`", quoted(&group.to_string()));
+            return Err(usage("`--pins` replaces the pins of a whole stack or database, not of one service", hint));
         }
         let name = name_of(file);
         let text = read_text(file, FileKind::Pins)
-            .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
+            .map_err(|error| usage(format!("cannot read {name}: {error}"), "specify a readable TOML file"))?;
         if !pinning::is_json(&text) {
             return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
         }
@@ -77,11 +77,14 @@ pub async fn edited(
         };
         if image.trim().is_empty() {
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
-            return Err(usage(format!("`{typed}` names no image"), hint));
+            return Err(usage(format!("`{typed}` has no image"), hint));
         }
         // Pins are printed and stored.
         if without_logins(image) != image {
-            return Err(usage(format!("`{typed}` contains credentials"), "leave them out, and run `docker login` instead"));
+            return Err(usage(
+                format!("`{typed}` contains credentials"),
+                "remove the credentials, and run `docker login` instead",
+            ));
         }
         let change = |key| PinChange { typed: typed.clone(), key, image: Some(image.trim()) };
         changes.extend(keys.into_iter().map(change));
@@ -99,9 +102,8 @@ pub async fn edited(
     for change in &changes {
         let other = earlier.insert(pinning::synonyms(world, group, &change.key), change);
         if let Some(other) = other.filter(|other| other.image != change.image) {
-            let message =
-                format!("`{}` and `{}` contradict each other: they name the same pin", other.typed, change.typed);
-            return Err(usage(message, "leave one of them out"));
+            let message = format!("`{}` and `{}` conflict: both change the same pin", other.typed, change.typed);
+            return Err(usage(message, "remove one of the two options"));
         }
     }
     let mut edits = Vec::new();
@@ -134,8 +136,8 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
     if let (Some(named), Some(own), Some(member)) = (&named, name(scope), member)
         && world.members(group).any(|service| named.holds(service) && !scope.holds(service))
     {
-        let hint = format!("name the group instead: {}", quoted(&group.to_string()));
-        return Err(usage(format!("`{member}` is not only {own}, which the command is about"), hint));
+        let hint = format!("run the command on {} instead", quoted(&group.to_string()));
+        return Err(usage(format!("`{member}` matches services outside {own}, the target of this command"), hint));
     }
     let member = named.as_ref().and_then(name).or(member.map(str::to_owned)).or_else(|| name(scope));
     let known = || {
@@ -143,9 +145,10 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
         format!("write {}/SERVICE, with one of: {}", quoted(&group.name), first_names(&services))
     };
     match member.as_deref() {
-        None if group.kind == GroupKind::Stack => {
-            Err(usage(format!("each service of {group} has its own image, so name a service instead of the stack"), known()))
-        }
+        None if group.kind == GroupKind::Stack => Err(usage(
+            format!("each service of {group} has its own image, so name a service instead of the stack"),
+            known(),
+        )),
         None => Ok(PinScope::Group),
         Some(member) => pinning::key_for(world, group, member).ok_or_else(|| {
             usage(

@@ -302,10 +302,8 @@ fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
         (Mark::Keep, _) => Some("no change".to_owned()),
         // The rows of a node say what becomes of its tasks.
         _ if steps.iter().any(|step| step.node().is_some()) => None,
-        (_, moves) if sum.restarts > 0 && sum.stays > 0 => {
-            Some(format!("{moves}, {} {}", sum.stays, if sum.stays == 1 { "stays" } else { "stay" }))
-        }
+        (_, moves) if sum.restarts > 0 && sum.stays > 0 => Some(format!("{moves}, {} unchanged", sum.stays)),
         (_, moves) if !moves.is_empty() => Some(moves),
-        _ => steps.iter().all(|step| step.object().is_none()).then(|| "no task restarts".to_owned()),
+        _ => steps.iter().all(|step| step.object().is_none()).then(|| "no tasks restart".to_owned()),
     }
 }

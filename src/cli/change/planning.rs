@@ -71,13 +71,14 @@ impl PlanWithInput {
     /// If the file is not a plan, or the cluster stops answering.
     pub async fn from_file(session: &Session, world: &mut World, file: &Path) -> Result<Self, Failure> {
         let name = name_of(file);
-        let text = read_text(file, FileKind::Plan)
-            .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a file that `--out` has written"))?;
+        let text = read_text(file, FileKind::Plan).map_err(|error| {
+            usage(format!("cannot read {name}: {error}"), "specify a plan that was saved with `--out`")
+        })?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
         let SavedPlan { goal, options, plan, .. } = saved;
         if !plan.swarm.is_empty() && plan.swarm != world.engine.swarm {
             let (draft, freshness) =
-                (PlanDraft { plan, wants: [].into() }, Freshness::Stale("it is for another swarm".into()));
+                (PlanDraft { plan, wants: [].into() }, Freshness::Stale("the plan was made for another swarm".into()));
             return Ok(Self { goal, options, draft, freshness, earlier: Vec::new() });
         }
         let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
@@ -103,7 +104,7 @@ impl PlanWithInput {
     ) -> Result<Exit, Failure> {
         if let Some(file) = out.filter(|file| !is_standard_stream(file) && !is_replaceable(file)) {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
-            return Err(usage(message, "name another file with `--out`"));
+            return Err(usage(message, "choose another file with `--out`"));
         }
         let print = |stream| plan_text::print(session, stream, &self.draft.plan, settle(session, seconds));
         if out.is_some_and(is_standard_stream) {
@@ -120,7 +121,7 @@ impl PlanWithInput {
             if nothing || !self.draft.wants.is_empty() || (errors && self.draft.plan.active().next().is_none()) {
                 let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
                 let why = plan_needs(&self.draft, &consent).first().map(ToString::to_string).unwrap_or_default();
-                session.out.warn(&format!("the plan is not saved: {why}"), "");
+                session.out.warn(&format!("the plan was not saved: {why}"), "");
             } else {
                 self.save(session, file)?;
             }
@@ -134,9 +135,9 @@ impl PlanWithInput {
             session.out.line(text.trim_end());
             return Ok(());
         }
-        let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "name a writable file");
+        let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "choose a writable file");
         replace(file, &text).map_err(unwritten)?;
-        session.out.hint(&("the plan is saved; apply it with " + Command::ApplyFile(file.to_owned())));
+        session.out.hint(&("plan saved; apply it with " + Command::ApplyFile(file.to_owned())));
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ use crate::cli::live::diagnoses;
 
 /// The hint of a command that has failed for logged errors.
 pub(super) const ON_ERRORS: &str =
-    "`--on-errors roll-back` rolls such a deploy back, and `--on-errors report` lets it pass";
+    "when a deploy causes new errors, `--on-errors roll-back` rolls it back, and `--on-errors report` lets it pass";
 
 pub struct ChangeResult<'a> {
     pub plan: &'a Plan,
@@ -68,7 +68,7 @@ impl<'a> ChangeResult<'a> {
         {
             // A job may have broken a service that the deploy did not change.
             if effect.culprits.is_empty() {
-                outcome.next.push("`--on-errors report` lets such a deploy pass".into());
+                outcome.next.push("`--on-errors report` lets a deploy pass despite new errors".into());
             } else if session.on_errors == OnErrors::Fail {
                 outcome.next.push(ON_ERRORS.into());
             }

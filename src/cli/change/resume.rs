@@ -49,7 +49,7 @@ pub async fn run(
         session.cluster.check_owners(&mut world).await;
     }
     let found = find_change(world.histories(), change)
-        .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
+        .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "use the full id of the change"))?;
     if found.is_none()
         && !change.contains('#')
         && let Some(service) = paused_update::find(&world, change)?
@@ -133,7 +133,11 @@ async fn admit_takeover(
 ) -> Result<Admitted, Failure> {
     let admitted = admit_change(session, request, how).await?;
     if !is_given_up(ticket, session.cluster.docker.process()) && ticket.held_unit().is_none() {
-        session.out.remark(&format!("waiting {1} s for a heartbeat of {0}", ticket.labels.by, STILL.as_secs()));
+        session.out.remark(&format!(
+            "waiting {1} s to check whether {0} is still running the change",
+            ticket.labels.by,
+            STILL.as_secs()
+        ));
     }
     Ok(admitted)
 }
@@ -143,12 +147,12 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
     let mut document = Document::default();
     let image = short_named(service.image());
     document.title(&format!(
-        "change {change} is superseded: another tool deployed {image} to {} during the hold",
+        "change {change} is superseded: another tool deployed {image} to {} while the canary was held",
         service.name
     ));
     let effect = if service.is_held() {
-        document.say("that rollout has the hold's update policy, and stalls after its first tasks");
-        "restore the update policy, so that it reaches all tasks, and end the change"
+        document.say("that rollout inherited the canary's update policy, so it stalls after its first tasks");
+        "restore the update policy, so that the rollout reaches all tasks, and end the change"
     } else {
         "end the change"
     };
@@ -194,7 +198,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
         if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
             document.paragraph(Tone::Warning.of("  ! "), contradiction_note(step, unit_progress.state));
         } else if edited.contains(&at) {
-            document.paragraph(Tone::Warning.of("  ! "), format!("another tool changed {} since", step.name));
+            document.paragraph(Tone::Warning.of("  ! "), format!("another tool has since changed {}", step.name));
         }
     }
     document.gap();
@@ -216,7 +220,7 @@ fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Docum
             }
             _ => question.text.clone(),
         };
-        document.say(&format!("it stopped: {text}"));
+        document.say(&format!("the change stopped: {text}"));
     }
     let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
     for (at, step) in record.plan.active() {

@@ -41,7 +41,7 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
                 _ => ReplicaTarget::Start,
             };
             if replicas.insert(service.name.clone(), target).is_some() {
-                return Err(usage(format!("`{}` is named twice", service.name), "name each service once"));
+                return Err(usage(format!("`{}` is listed twice", service.name), "list each service once"));
             }
         }
         if !groups.contains(&group) {
@@ -52,7 +52,10 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
         Ok(Goal::Scale { group: group.clone(), replicas })
     } else {
         let names = groups.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        Err(usage(format!("the services belong to several groups: {names}"), "scale those of each group separately"))
+        Err(usage(
+            format!("the services are not in the same stack: {names}"),
+            "run one command for each stack, database or standalone service",
+        ))
     }
 }
 
@@ -73,7 +76,7 @@ pub(super) fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a
     let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();
     match found.as_slice() {
         [service] => Ok((group, service)),
-        [] => Err(usage(format!("{group} has no service any more"), Command::Status(None) + " lists the services")),
+        [] => Err(usage(format!("{group} no longer has any services"), Command::Status(None) + " lists the services")),
         _ => {
             let names = found.iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ");
             Err(usage(format!("`{name}` has several services"), format!("choose one of: {names}")))

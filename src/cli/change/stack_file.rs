@@ -30,7 +30,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
 
-const SAME_FILE: &str = "name the file that `docker stack deploy` gets, with the same variables";
+const SAME_FILE: &str = "use the same file and environment variables as for `docker stack deploy`";
 
 pub(super) fn variables() -> Variables {
     std::env::vars_os()
@@ -47,7 +47,7 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     if group.kind != GroupKind::Stack {
         return Err(usage(
             format!("{group} is not a stack, so it has no stack file"),
-            Command::PermanentFix(group.to_string()) + " says what makes its pins permanent",
+            Command::PermanentFix(group.to_string()) + " shows how to make its pins permanent",
         ));
     }
     Ok((group, scope))
@@ -60,8 +60,8 @@ pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
     if !name.starts_with(is_letter) || !name.chars().all(|character| is_letter(character) || "-_.".contains(character))
     {
         return Err(usage(
-            format!("`{name}` cannot be the name of a stack"),
-            "use the name that `docker stack deploy` gets; is a variable not set?",
+            format!("`{name}` is not a valid stack name"),
+            "use the same name as for `docker stack deploy`; check for an unset shell variable",
         ));
     }
     Ok(GroupKey { kind: GroupKind::Stack, name })
@@ -75,8 +75,11 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let (group, scope) = stack(&world, name)?;
     let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
     if let Some(entry) = world.history(&group).unfinished() {
-        let message = format!("not written: a change of {group} is {}, so its pins may still change", entry.outcome());
-        let hint = format!("wait for it, or end it: {}", Command::Resume(entry.ticket.name(), Vec::new()));
+        let message = format!("not written: a change to {group} is {}, so the pins may still change", entry.outcome());
+        let hint = format!(
+            "wait for the change to finish, or end it with {}",
+            Command::Resume(entry.ticket.name(), Vec::new())
+        );
         return Err(Failure { message, hint, exit: Exit::Choice });
     }
     returned::read(&session, &mut world, Some(&group)).await?;
@@ -88,7 +91,8 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let written = stack_file::write(&text, &images, &variables()).map_err(|why| unusable(file, why))?;
     let (out, is_filter) = (&session.out, is_standard_stream(file));
     if !is_filter && !written.changed.is_empty() {
-        let failed = |why| usage(format!("cannot write {}: {why}", file.display()), "make it and its folder writable");
+        let failed =
+            |why| usage(format!("cannot write {}: {why}", file.display()), "make the file and its folder writable");
         rewrite(file, &encoding.encode(&written.text)).map_err(failed)?;
     }
     let say = |line: &str| if is_filter { out.note(&clean(line)) } else { out.line(&clean(line)) };
@@ -106,9 +110,9 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
         written.left.iter().for_each(|left| say(&format!("{}: not written: {}", left.service, left.todo)));
         if written.changed.is_empty() && written.left.is_empty() {
             say(if images.is_empty() {
-                "nothing to write: no pin is in force, and nothing was rolled back"
+                "nothing to write: nothing is pinned, and nothing was rolled back"
             } else {
-                "nothing to write: the file has these images"
+                "nothing to write: the file already has these images"
             });
         }
     }
@@ -147,19 +151,19 @@ pub async fn check(
     json: bool,
 ) -> Result<Exit, Failure> {
     let variables =
-        StackInput::variables(env_files, &variables()).map_err(|why| usage(why, "correct it, and check again"))?;
+        StackInput::variables(env_files, &variables()).map_err(|why| usage(why, "fix the error, and check again"))?;
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =
-            format!("not checked: the mistake in line {} of the configuration may hide a trust rule", mistake.line);
-        return Err(trouble(message, Command::CheckConfig + " lists what to correct"));
+            format!("not checked: the error in line {} of the configuration may hide a trust rule", mistake.line);
+        return Err(trouble(message, Command::CheckConfig + " lists the errors"));
     }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {
             let group = named_stack(name)?;
             let name = &group.name;
-            session.out.remark(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy"));
+            session.out.remark(&format!("the swarm has no stack `{name}`: checking the file as for a first deploy"));
             (group, Scope::Group)
         }
         _ => stack(&world, name)?,
@@ -176,8 +180,8 @@ pub async fn check(
     });
     if images.is_empty() {
         return Err(usage(
-            format!("`{name}` is a service of {group}, and no stack file has it"),
-            "name a stack; for a first deploy, write it as `stack/NAME`",
+            format!("`{name}` is a service of {group}, but is not in the stack file"),
+            "specify a stack; for a first deploy, write its name as `stack/NAME`",
         ));
     }
     let (in_force, mut facts) = (session.pins_in_force(&mut world, &group).await?, session.facts());

@@ -25,7 +25,10 @@ impl Coverage {
 pub(super) fn warn_of_idle_rules(session: &Session, world: &World, mut images: Vec<ImageRef>) {
     images.extend(world.services.values().filter_map(|service| ImageRef::parse(service.image()).ok()));
     for pattern in session.config.settings.trust.iter().flat_map(|rule| rule.unmatched(&images)) {
-        let hint = if pattern.ends_with('*') { "" } else { "; hint: add `/*` for the repositories below it" };
-        session.out.warn(&format!("`{pattern}` in `[[trust]]` covers no image of this check or this swarm{hint}"), "");
+        let hint =
+            if pattern.ends_with('*') { "" } else { "; hint: add `/*` to match the repositories under this path" };
+        session
+            .out
+            .warn(&format!("`{pattern}` in `[[trust]]` matches no image in this check or in this swarm{hint}"), "");
     }
 }

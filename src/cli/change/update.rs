@@ -32,7 +32,7 @@ pub(super) async fn plan(
     let in_force = session.pins_in_force(world, group).await?;
     let mut remarks: Vec<Finding> = rows.iter().flat_map(|row| remarks(row, level)).collect();
     remarks.extend(
-        skipped.iter().map(|row| Finding::new(Severity::Info, Code::LeftOut, row.name.clone(), "left out by `--skip`")),
+        skipped.iter().map(|row| Finding::new(Severity::Info, Code::LeftOut, row.name.clone(), "excluded by `--skip`")),
     );
     loop {
         let images = rows.iter().filter_map(|row| Some((row.name.as_str(), taken(row, level)?.image.as_str())));
@@ -44,7 +44,7 @@ pub(super) async fn plan(
         for row in &mut rows {
             let risk = drawn.draft.plan.findings.iter().filter(is_risk).find(|risk| risk.services.contains(&row.name));
             let Some((risk, offer)) = risk.zip(taken(row, level).cloned()) else { continue };
-            remarks.push(left_out(row, format!("{} is left out: {}", offer.tag, risk.message)));
+            remarks.push(left_out(row, format!("{} was skipped: {}", offer.tag, risk.message)));
             row.offers.retain(|other| *other != offer);
         }
         if remarks.len() == before {
@@ -66,9 +66,12 @@ fn left_out(row: &Outdated, message: String) -> Finding {
 }
 
 fn remarks(row: &Outdated, level: Level) -> Vec<Finding> {
-    let risky = row.data_risks(level).map(|(tag, why)| format!("{tag} is left out: {why}"));
-    let unknown =
-        row.unknown.iter().filter(|_| level > Level::Digest).map(|why| format!("newer tags are not known: {why}"));
+    let risky = row.data_risks(level).map(|(tag, why)| format!("{tag} was skipped: {why}"));
+    let unknown = row
+        .unknown
+        .iter()
+        .filter(|_| level > Level::Digest)
+        .map(|why| format!("could not check for newer tags: {why}"));
     // For cron, a registry that does not answer must not look like one with nothing new.
     let severity = if row.has_failed { Severity::Error } else { Severity::Info };
     let all = risky.chain(row.label_remarks(level)).chain(unknown).chain(row.notes.iter().cloned());

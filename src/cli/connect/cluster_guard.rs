@@ -73,15 +73,17 @@ pub async fn guarded(session: Session) -> Session {
 fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
     let (why, hint) = match need {
         Need::Locked(mistake) => (
-            format!("cluster {cluster} is read-only here: the configuration has a mistake"),
-            format!("correct {}; {} lists all mistakes", mistake.place(), Command::CheckConfig),
+            format!("cluster {cluster} is read-only, because the configuration has an error"),
+            format!("correct {}; {} lists all errors", mistake.place(), Command::CheckConfig),
         ),
         Need::ReadOnly => (
-            format!("cluster {cluster} is read-only here"),
-            "leave out `--read-only`, or ask whoever set `read_only` in the configuration".to_owned(),
+            format!("cluster {cluster} is set to read-only"),
+            "remove `--read-only`, or ask whoever set `read_only` in the configuration".to_owned(),
         ),
-        Need::ClusterName(_) => (need.to_string(), format!("confirm it by name: `--ack-cluster {cluster}`")),
-        Need::Reason(_) => (need.to_string(), "add one: `--reason TEXT`".to_owned()),
+        Need::ClusterName(_) => {
+            (need.to_string(), format!("confirm the cluster's name with `--ack-cluster {cluster}`"))
+        }
+        Need::Reason(_) => (need.to_string(), "add `--reason TEXT`".to_owned()),
         _ => return None,
     };
     Some(Failure { message: format!("not started: {why}"), hint, exit: Exit::Choice })
@@ -100,9 +102,10 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
         Need::Partial { .. } => ("correct the errors above; `--partial` applies the other steps", Exit::Choice),
         // Each error has its own hint.
         _ if plan.count(Severity::Error) > 0 => ("", Exit::Trouble),
-        Need::Unverified(_) => {
-            ("read where the image is known to be; add `--unverified` to continue without its registry", Exit::Choice)
-        }
+        Need::Unverified(_) => (
+            "check above which nodes have the image; add `--unverified` to continue without the registry",
+            Exit::Choice,
+        ),
         _ => (acknowledge.as_str(), Exit::Choice),
     };
     Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
@@ -111,7 +114,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
 /// Returns the swarm's protection with the name of the cluster that has it.
 async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
     ask_guarded_clusters(session).await.map_err(|fault| Failure {
-        message: format!("not started: cannot check whether this swarm is a guarded one: {}", fault.why()),
+        message: format!("not started: cannot check whether a guard applies to this swarm: {}", fault.why()),
         ..fault.into()
     })
 }
@@ -146,8 +149,11 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
             Some(swarm) if swarm == *own && guard > found.0 => found = (guard, name),
             Some(_) => {}
             None => session.out.warn(
-                &format!("guarded cluster {name} does not answer, so it is not known whether this is the same swarm"),
-                "set its `swarm` in the configuration",
+                &format!(
+                    "guarded cluster {name} is not responding, so pinnace cannot check whether its guard \
+                 applies to this swarm"
+                ),
+                "set `swarm` for that cluster in the configuration",
             ),
         }
     }

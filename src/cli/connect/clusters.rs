@@ -64,7 +64,7 @@ impl ClusterEndpoint {
         let mut all = all.collect::<Result<Vec<_>, _>>()?.into_iter();
         let nothing = || DockerError::Endpoint {
             why: format!("cluster {} has no host", settings.name),
-            hint: "name its managers under `host` in the configuration".to_owned(),
+            hint: "list its managers under `host` in the configuration".to_owned(),
         };
         Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect() })
     }
@@ -155,8 +155,8 @@ fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
     // A command must not go to the other cluster of the same name.
     if context.is_ok_and(|context| !configured.addresses().contains(&canonical(&context.first.host.address()))) {
         return Err(usage(
-            format!("`{name}` is a Docker context, and a cluster of the configuration with another address"),
-            "rename the cluster in the configuration, or name the address with --host",
+            format!("`{name}` is both a Docker context and a configured cluster, and their addresses differ"),
+            "rename the cluster in the configuration, or specify the address with --host",
         ));
     }
     Ok(configured)
@@ -189,7 +189,10 @@ pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterCh
         all.extend(contexts());
     }
     if all.is_empty() {
-        return Err(usage("no cluster is known here", "name one with --context or --host, or in the configuration"));
+        return Err(usage(
+            "no clusters found",
+            "specify a cluster with --context or --host, or add one to the configuration",
+        ));
     }
     Ok(without_doubles(all))
 }

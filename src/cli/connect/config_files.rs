@@ -61,9 +61,10 @@ pub fn named_settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>
 /// Refuses a `--config` file that does not exist: the defaults have none of its guards.
 fn require_named_file(common: &CommonArgs) -> Result<(), Failure> {
     match &common.config {
-        Some(file) if is_standard_stream(file) => {
-            Err(usage("the configuration cannot come from standard input: it is read more than once", "name a file"))
-        }
+        Some(file) if is_standard_stream(file) => Err(usage(
+            "cannot read the configuration from standard input, because pinnace reads it more than once",
+            "specify a file",
+        )),
         Some(file) if matches!(file.try_exists(), Ok(false)) => Err(usage(
             format!("the configuration file {} does not exist", file.display()),
             "check the path after `--config`, or create the file with `pinnace config init --config FILE`",
@@ -108,7 +109,7 @@ fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)
         Err(_) if is_absent(path) => {}
         Err(error) => {
             let message = format!("cannot read the file: {error}");
-            let hint = Some("repair or remove it".to_owned());
+            let hint = Some("fix or remove the file".to_owned());
             unread.push(ConfigWarning { file, line: 1, column: 1, message, hint });
         }
     }

@@ -61,7 +61,7 @@ impl Session {
             let docker = match docker {
                 Ok(docker) => docker,
                 Err(fault) => {
-                    unusable.push((format!("cluster {name} is left out: {fault}"), fault.hint()));
+                    unusable.push((format!("skipped cluster {name}: {fault}"), fault.hint()));
                     continue;
                 }
             };
@@ -156,6 +156,6 @@ mod tests {
         let session = session(Endpoint::usual(), text);
         let parts = session.into_parts(&CommonArgs::default(), Config::default());
         assert_eq!((parts.clusters.len(), parts.unusable.len()), (1, 1));
-        assert!(parts.unusable[0].0.starts_with("cluster old is left out: "), "{:?}", parts.unusable);
+        assert!(parts.unusable[0].0.starts_with("skipped cluster old: "), "{:?}", parts.unusable);
     }
 }

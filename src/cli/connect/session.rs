@@ -106,7 +106,10 @@ impl Session {
     /// If no endpoint can be determined, its certificates cannot be used, or the command line names several clusters.
     pub fn open(cli: &CliContext) -> Result<Self, Failure> {
         if cli.choice.is_none() && cli.common.names_several() {
-            return Err(usage("this command works on one cluster", "repeat it for each cluster, with --context NAME"));
+            return Err(usage(
+                "this command works on one cluster at a time",
+                "run it once for each cluster, with --context NAME",
+            ));
         }
         Self::configured(cli, cli.configuration()?)
     }

@@ -60,14 +60,14 @@ pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> 
 
 fn subject(asked: &SearchArgs) -> Result<SearchSubject, Failure> {
     let wrong = |text: &str, error: RefError| {
-        let message = format!("`{text}` is not an image reference, see character {}: {error}", error.at + 1);
-        usage(message, "write `[registry[:port]/]repository[:tag]`, or a whole digest, `sha256:…`")
+        let message = format!("`{text}` is not a valid image reference (at character {}): {error}", error.at + 1);
+        usage(message, "write `[registry[:port]/]repository[:tag]`, or a full digest, `sha256:…`")
     };
     match (&asked.image, &asked.base, &asked.package) {
         (Some(image), ..) => SearchSubject::image(image).map_err(|error| wrong(image, error)),
         (_, Some(base), _) => SearchSubject::base(base).map_err(|error| wrong(base, error)),
         (.., Some(package)) => Ok(SearchSubject::package(package)),
-        _ => Err(usage("nothing to search for", "name a digest or an image")),
+        _ => Err(usage("nothing to search for", "specify a digest or an image")),
     }
 }
 
@@ -141,8 +141,10 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
             document.paragraph(Tone::Bad.of("✖ "), format!("cluster {}: {}", one.name, failure.message));
             document.hint(2, &failure.hint);
         } else if let Some(gap) = &one.gap {
-            let text =
-                format!("cluster {}: earlier images and their authors are not completely known: {gap}", one.name);
+            let text = format!(
+                "cluster {}: the history of earlier images, and of who deployed them, is incomplete: {gap}",
+                one.name
+            );
             document.paragraph(Tone::Warning.of("! "), text);
         }
     }
@@ -153,8 +155,8 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
     } else {
         // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
         let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
-        document.title(&format!("{subject}: no service has a repository of exactly this name, but {names} is in use"));
-        document.hint(0, "name the whole repository");
+        document.title(&format!("{subject}: no service uses a repository with this exact name, but {names} is in use"));
+        document.hint(0, "use the full repository name");
     }
     out.print(&document);
 }
@@ -168,11 +170,11 @@ fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
     let mut parts = vec![format!("{subject}: runs in {} of {}", with.len(), counted(all.len(), "cluster"))];
     let idle = without.iter().filter(|result| has(result, ImageUseState::NotRunning)).count();
     if idle > 0 {
-        parts.push(format!("set in {} more, where no task runs it", counted(idle, "cluster")));
+        parts.push(format!("configured but not running in {}", counted(idle, "cluster")));
     }
     let open = answered.iter().flat_map(|result| &result.undecided).filter(|undecided| !undecided.is_earlier).count();
     if open > 0 {
-        parts.push(format!("not known for {}", counted(open, "service")));
+        parts.push(format!("could not check {}", counted(open, "service")));
     }
     let holes: Vec<&str> =
         all.iter().filter(|search| search.found.is_err()).map(|search| search.name.as_str()).collect();
@@ -209,9 +211,9 @@ fn details(found: &ImageUse) -> String {
         parts.push(found.detail.clone());
     }
     match &found.newer {
-        NewerBuild::Exists => parts.push("its tag has a newer build".to_owned()),
+        NewerBuild::Exists => parts.push("the tag now points to a newer build".to_owned()),
         NewerBuild::None => {}
-        NewerBuild::Unknown(reason) => parts.push(format!("newer build not known: {reason}")),
+        NewerBuild::Unknown(reason) => parts.push(format!("could not check for a newer build: {reason}")),
     }
     parts.join("; ")
 }
@@ -230,6 +232,6 @@ fn undecided(document: &mut Document, all: &[ClusterSearch]) {
         let named = services.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
         let more = services.len().saturating_sub(NAMED);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        document.paragraph(Tone::Warning.of("! "), format!("not known for {which}{named}{more}: {reason}"));
+        document.paragraph(Tone::Warning.of("! "), format!("could not check {which}{named}{more}: {reason}"));
     }
 }

@@ -39,7 +39,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     };
     let image = ImageRef::parse(&reference).map_err(|error| {
         let message =
-            format!("`{}` is not an image reference, see character {}: {error}", asked.reference, error.at + 1);
+            format!("`{}` is not a valid image reference (at character {}): {error}", asked.reference, error.at + 1);
         usage(message, "write `[registry[:port]/]repository[:tag][@sha256:…]`")
     })?;
     let platform = asked.platform.as_deref().map(platform).transpose()?;
@@ -93,7 +93,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
         return Err(lacking(&view, &lack));
     }
     if let Some(ImageFilesState::Failed(why)) = files {
-        let hint = "run the command again; it starts from the first layer";
+        let hint = "run the command again; the download restarts from the first layer";
         return Err(trouble(format!("cannot read the files of {}: {}", view.image, why.text()), hint));
     }
     Ok(match view.verdict() {
@@ -101,7 +101,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
         Some(ContractVerdict::Kept(true)) => Exit::Done,
         None if view.contract.is_none() => Exit::Done,
         None | Some(ContractVerdict::Kept(false)) => {
-            return Err(trouble("the check of the contract is incomplete", "see what is missing above"));
+            return Err(trouble("the contract check is incomplete", "see what is missing above"));
         }
     })
 }
@@ -110,7 +110,7 @@ fn lacking(view: &InspectionInput<'_>, lack: &MissingInfo) -> Failure {
     match lack {
         MissingInfo::Failed(why) => {
             let said = failure(view.image, why, false);
-            let hint = format!("add `--plain-http {}` to allow it for this command", view.image.host);
+            let hint = format!("add `--plain-http {}` to allow plain HTTP for this command", view.image.host);
             trouble(said.message, if why.is_plain_http() { hint } else { said.hint.into() })
         }
         MissingInfo::OtherPlatforms(platform, made) => {
@@ -142,7 +142,7 @@ fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
         return session.config.contracts.get(name).map_err(|problem| usage(problem.why, problem.hint));
     }
     let text = read_text(Path::new(name), FileKind::Configuration)
-        .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "name a readable TOML file"))?;
+        .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "specify a readable TOML file"))?;
     let stem = Path::new(name).file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     contract::read(&stem, &text).map_err(|mistakes| {
         let all: Vec<String> = mistakes.iter().map(ContractError::to_string).collect();

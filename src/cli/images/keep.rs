@@ -34,10 +34,12 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
         }
     }
     for gap in &gaps {
-        session.out.warn(&format!("images may be missing: {gap}"), "");
+        session.out.warn(&format!("the list may be incomplete: {gap}"), "");
     }
     if !session.config.settings.trust.is_empty() {
-        session.out.remark("the list has no signatures: spare those of these images too, or they count as not signed");
+        session.out.remark(
+            "signatures are not listed: keep the signatures of these images too, or the images will count as unsigned",
+        );
     }
     Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
 }
@@ -60,7 +62,7 @@ pub(super) async fn list(
     let released = Box::pin(released(session, world, only, &mut gaps)).await?;
     let mut images = needed_images(world, &services(world, only), &released);
     let of_indexes = add_parts(session, &mut images, at_any_cost).await;
-    gaps.extend(of_indexes.iter().map(|gap| format!("those that an index lists are not known: {gap}")));
+    gaps.extend(of_indexes.iter().map(|gap| format!("the per-platform images of an index are unknown: {gap}")));
     // A proxy may refuse the call, and then refuses the tags too.
     for build in session.cluster.docker.kept_builds().await.unwrap_or_default() {
         if only.is_none() || services(world, only).iter().any(|service| service.name == build.service) {
@@ -126,7 +128,9 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
         if let Some(why) = fact.failed().filter(|why| !why.is_missing()) {
             gaps.insert(why.sentence(&image.host, "such image"));
         }
-        gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks anyway", image.host)));
+        gaps.extend(
+            (!fact.answered()).then(|| format!("{} limits pulls; use `--details` to query it anyway", image.host)),
+        );
     }
     gaps
 }

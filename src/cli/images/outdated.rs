@@ -122,7 +122,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         }
         let why = row.describe_unknown().filter(|_| available.is_empty() || row.has_failed);
         if available.is_empty() && why.is_some() {
-            available = Tone::Quiet.of("not known");
+            available = Tone::Quiet.of("unknown");
         }
         unknown.extend(why.map(|why| (why, out.naming().of(service))));
         let name = list.name_cell(service, Text::default());
@@ -145,10 +145,12 @@ fn hints(session: &Session, rows: &[Outdated], target: Option<&str>) {
     let out = &session.out;
     if rows.iter().any(|row| row.allowed(Level::Patch).is_some()) {
         let plan = Command::PlanRefresh(target.map(str::to_owned));
-        out.hint(&(plan + " plans the patch versions, and new builds of the same tags"));
+        out.hint(&(plan + " previews patch updates and new builds of the same tags"));
     }
     if let Some((row, offer)) = rows.iter().find_map(|row| Some((row, row.offer(Level::Commit)?))) {
-        out.hint(&(Command::Plan(row.name.clone(), vec![Flag::Pin(offer.word())]) + " plans a later commit"));
+        out.hint(
+            &(Command::Plan(row.name.clone(), vec![Flag::Pin(offer.word())]) + " previews an update to a newer commit"),
+        );
     }
     if rows.iter().any(|row| row.unread.contains(&updates::Unread::Dates)) {
         out.hint("`--details` reads the dates of all commits");

@@ -199,8 +199,10 @@ fn print_plan(session: &Session, nodes: &[PrunedNode]) {
     for (why, names) in
         grouped_as_met(nodes.iter().filter_map(|node| Some((node.unreached.as_ref()?, node.node.as_str()))))
     {
-        document
-            .paragraph(Tone::Warning.of("  ! "), Tone::Plain.prose(format!("{} not reached: {why}", names.join(", "))));
+        document.paragraph(
+            Tone::Warning.of("  ! "),
+            Tone::Plain.prose(format!("cannot reach {}: {why}", names.join(", "))),
+        );
     }
     session.out.print(&document);
 }

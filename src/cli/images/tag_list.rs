@@ -68,19 +68,19 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         session.out.print_table(table);
     }
     if let Some(coverage) = commits.coverage(&facts) {
-        let more = if facts.reads_dates(&image.host) && !asked.details { "; `--details` reads all" } else { "" };
+        let more = if facts.reads_dates(&image.host) && !asked.details { "; `--details` reads all dates" } else { "" };
         session.out.remark(&format!(
-            "the first commit is the {}, out of {}{more}",
+            "the commit listed first is the {}, out of {} commits{more}",
             coverage.describe(),
             coverage.listed
         ));
     }
     if is_cut {
-        session.out.remark("the registry has more tags than these");
+        session.out.remark("the registry has more tags than are listed here");
     }
     if is_spared && all.len() > FEW_PULLS {
         session.out.remark(&format!(
-            "{} counts pulls, so {FEW_PULLS} tags were looked up; `--details` takes {LOOKED_UP}",
+            "{} limits pulls, so only {FEW_PULLS} tags were looked up; `--details` looks up {LOOKED_UP}",
             image.host
         ));
     }

@@ -36,15 +36,17 @@ pub async fn read(
             Some(DatabaseReport::Silent(why) | DatabaseReport::Managed(Err(why))) => why.clone(),
             Some(DatabaseReport::Patroni(survey)) if survey.source == Source::Log && !survey.clusters.is_empty() => {
                 let instead = match effort {
-                    _ if session.cluster.docker.is_read_only() => "read-only mode allows neither an exec nor a job",
-                    Effort::Ask => "no member runs",
-                    _ => &format!("{} asks Patroni", Command::AskPatroni),
+                    _ if session.cluster.docker.is_read_only() => {
+                        "read-only mode does not allow `docker exec` or a helper service"
+                    }
+                    Effort::Ask => "no member is running",
+                    _ => &format!("run {} to query Patroni", Command::AskPatroni),
                 };
                 let why = survey
                     .silence
                     .as_ref()
                     .map_or(instead.to_owned(), |why| format!("Patroni cannot be reached: {why}"));
-                format!("replication is not known: {why}")
+                format!("replication state unknown: {why}")
             }
             _ => continue,
         };

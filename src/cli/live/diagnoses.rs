@@ -43,7 +43,7 @@ pub fn add_headline(document: &mut Document, world: &World, service: &Service, d
     let Some(health) = world.health(&service.id) else { return };
     let status = Status::of(world, service);
     let state = tone(status.condition).of(status.word);
-    let tasks = format!(", {}/{} tasks run", health.running, health.desired);
+    let tasks = format!(", {}/{} tasks running", health.running, health.desired);
     document.paragraph("", Tone::Strong.of(&service.name) + ": " + state + tasks);
     let rollback = DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| rollback.describe());
     for line in

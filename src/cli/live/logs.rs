@@ -36,7 +36,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     let services: Vec<_> = world.members(&group).filter(|service| scope.holds(service)).collect();
     for service in &services {
         if let Some(driver) = &service.unreadable_log {
-            let text = format!("(the engine cannot read the log driver `{driver}`)");
+            let text = format!("(Docker cannot read logs from the `{driver}` log driver)");
             session.out.warn(&format!("lines missing from {} {text}", service.name), "");
         }
     }
@@ -75,8 +75,8 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         read?;
     }
     match (printer.printed, printer.read) {
-        (0, 0) => session.out.remark("no lines"),
-        (0, read) => session.out.remark(&format!("none of {read} {} matches", plural(read, "line"))),
+        (0, 0) => session.out.remark("no log lines"),
+        (0, read) => session.out.remark(&format!("no match in {read} {}", plural(read, "line"))),
         _ => {}
     }
     Ok(Exit::Done)
@@ -170,8 +170,10 @@ impl LogPrinter<'_> {
             if !self.wanted.is_empty() && find(line.text.as_str(), &self.wanted, 0).is_none() {
                 if line.text.is_cut() && !std::mem::replace(&mut self.has_warned_of_cut, true) {
                     let most = size(LONGEST_LINE as u64);
-                    self.out
-                        .warn(&format!("some lines are longer than {most}; only their first {most} was searched"), "");
+                    self.out.warn(
+                        &format!("some lines are longer than {most}; only the first {most} of each line was searched"),
+                        "",
+                    );
                 }
                 continue;
             }

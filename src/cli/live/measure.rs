@@ -44,8 +44,10 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     }
     if session.guard == WriteProtection::ReadOnly {
         return Err(Failure {
-            message: format!("`--all-nodes` starts a service, and cluster {} is read-only here", session.name),
-            hint: "leave out `--all-nodes`; with `node_host` in the configuration, the tasks of other nodes are read without one".to_owned(),
+            message: format!("`--all-nodes` starts a temporary service, but cluster {} is read-only", session.name),
+            hint: "remove `--all-nodes`; to measure tasks on other nodes without a service, set `node_host` in \
+             the configuration"
+                .to_owned(),
             exit: Exit::Choice,
         });
     }
@@ -64,8 +66,8 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     };
     if let Err(fault) = cluster.stop_sampler().await {
         session.out.warn(
-            &format!("the temporary service is left, and stops by itself: {fault}"),
-            &(Command::RepairJournal + " removes it"),
+            &format!("cannot remove the temporary service, but its tasks will stop by themselves: {fault}"),
+            &(Command::RepairJournal + " removes the service"),
         );
     }
     world.apply(Observation::Usage(Box::new(report?)), cluster.docker.clock().now());

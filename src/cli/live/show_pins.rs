@@ -133,7 +133,7 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
         form: FixFormat::of(&group),
         holds: Vec::new(),
         text: String::new(),
-        notes: vec![format!("no pin is in force in {group}: nothing to make permanent")],
+        notes: vec![format!("{group} has no pins, so there is nothing to make permanent")],
     };
     let fix = export::of_scope((&group, &scope), &doc, &world, &facts).unwrap_or_else(nothing);
     if json {
@@ -156,7 +156,7 @@ fn text(session: &Session, all: &[PinsReport]) {
     };
     let mut document = Document::default();
     if all.is_empty() {
-        document.say("no group has pins");
+        document.say("nothing is pinned");
     }
     for shown in all {
         document.title(&shown.group.to_string());
@@ -166,12 +166,13 @@ fn text(session: &Session, all: &[PinsReport]) {
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };
             let level = service.in_spec.as_ref().filter(|_| service.from == IN_SPEC);
             let level = level.map(|level| format!(", for {level}")).unwrap_or_default();
-            let origin = origin.of((service.from.clone() + &level).replace(&service.name, &name));
+            let from = if service.from == UNPINNED { "not pinned" } else { service.from.as_str() };
+            let origin = origin.of((from.to_owned() + &level).replace(&service.name, &name));
             table.row([name.into(), image(&service.image).into(), origin]);
             if service.image != pins::MANIFEST
                 && ![&*service.runs, without_digest(&service.runs)].contains(&&*service.image)
             {
-                table.below(Tone::Warning.of(format!("↳ runs {}", image(&service.runs))));
+                table.below(Tone::Warning.of(format!("↳ currently runs {}", image(&service.runs))));
             }
             if let Some(version) = &service.held_back_at {
                 let db_node = &service.member;
@@ -180,7 +181,7 @@ fn text(session: &Session, all: &[PinsReport]) {
             }
             for pin in &service.shadowed {
                 table.below(Tone::Quiet.of(if !pin.is_in_spec {
-                    format!("↳ shadowed: {}, {}", pin.key, image(&pin.image))
+                    format!("↳ overrides {}: {}", pin.key, image(&pin.image))
                 } else if [&*pin.image, without_digest(&pin.image)].contains(&&*service.image) {
                     format!("↳ also in {}", pin.key)
                 } else {

@@ -56,7 +56,7 @@ pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Char
     if chart.events.len() > EVENTS {
         document.paragraph(
             indent(),
-            Tone::Quiet.prose(format!("and {} more; `--json` has all", chart.events.len() - EVENTS)),
+            Tone::Quiet.prose(format!("and {} more; `--json` lists all", chart.events.len() - EVENTS)),
         );
     }
 }
@@ -90,7 +90,7 @@ impl Paragraphs {
         );
         lines.extend_from_slice(check);
         let unmarked = concerns.iter().filter(|concern| concern.kind.is_from_log() && attribution.error.is_none());
-        lines.extend(unmarked.map(|concern| ("log", format!("it {}", concern.text))));
+        lines.extend(unmarked.map(|concern| ("log", format!("the service {}", concern.text))));
         lines.extend(around.lines_beside_chart());
         lines.extend(diagnosis.map(Diagnosis::suspect_lines).unwrap_or_default());
         // Of a service that looks healthy, only its clients show why it is blamed.

@@ -51,7 +51,9 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
     let effort = if asks { Effort::Ask } else { Effort::Watch };
     databases::read(&session, &mut world, |query| only.is_none_or(|only| *only == query.group), effort).await?;
     let mut returned = returned::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
-        session.out.warn(&format!("cannot check whether a rolled-back revision has returned: {}", failure.message), "");
+        session
+            .out
+            .warn(&format!("cannot check whether a rolled-back revision was deployed again: {}", failure.message), "");
         BTreeMap::new()
     });
     returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));

@@ -49,7 +49,7 @@ pub(super) fn print(
         let tasks =
             if database.tasks.is_empty() { String::new() } else { format!(" (task: {})", database.tasks.join(", ")) };
         document.say(&format!(
-            "{}: {}{tasks}, PostgreSQL {}, by control plane {}",
+            "{}: {}{tasks}, PostgreSQL {}, managed by control plane {}",
             database.group, database.state, database.postgres_version, database.control_plane
         ));
     }
@@ -102,7 +102,8 @@ pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: 
 }
 
 fn count_needing_attention(status: &StatusOutput, world: &World) -> usize {
-    let is_failing = |name: &str| world.service_named(name).is_some_and(|service| world.state(&service.id).is_trouble());
+    let is_failing =
+        |name: &str| world.service_named(name).is_some_and(|service| world.state(&service.id).is_trouble());
     status.services.iter().filter(|row| is_failing(&row.name) || row.returned.is_some()).count()
 }
 
@@ -138,11 +139,18 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
             ports(service, world.tasks(&service.id), naming == Naming::Short && !session.is_verbose).into(),
         ]);
 
+        // The row of a service that looks healthy would otherwise give no reason for its place at the top.
+        if let Some(found) = row.diagnosis.as_ref().filter(|found| !found.victims.is_empty())
+            && !world.state(&service.id).is_trouble()
+        {
+            let note = describe_victims(&found.victims, &GroupKey::of(service).name, naming);
+            list.table.below(Tone::Warning.of(format!("↳ {note}")));
+        }
         if let Some(old) = &row.summary.old_version {
             list.table.below(Tone::Warning.of(format!("↳ {old}")));
         }
         if let Some(pinned) = &row.drifted_from {
-            list.table.below(Tone::Warning.of(format!("↳ drifted from its pin, {}", session.out.image(pinned))));
+            list.table.below(Tone::Warning.of(format!("↳ drift: the pinned image is {}", session.out.image(pinned))));
         }
         if let Some(rollback) = &row.rolled_back {
             let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
@@ -159,6 +167,13 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
         }
     }
     list.table
+}
+
+/// Returns `likely breaks api, worker`. With short names, only services outside `stack` keep their stack's prefix.
+fn describe_victims(victims: &[String], stack: &str, naming: Naming) -> String {
+    let prefix = if naming == Naming::Short { format!("{stack}_") } else { String::new() };
+    let names: Vec<&str> = victims.iter().map(|name| name.strip_prefix(prefix.as_str()).unwrap_or(name)).collect();
+    blame(&names)
 }
 
 /// The brief form has only the numbers that clients connect to.
@@ -215,9 +230,9 @@ fn service_verdict(troubled: usize, ailing: usize, all: usize) -> Text {
     let services = counted(all, "service");
     let more = if ailing > 0 { format!("; {ailing} more running with problems") } else { String::new() };
     match (troubled, all) {
-        (_, 0) => Text::from("There is no service."),
+        (_, 0) => Text::from("There are no services."),
         (0, _) if ailing > 0 => Tone::Warning.of(format!("{services}, {ailing} running with problems.")),
-        (0, _) => Tone::Good.of(format!("{services}, none in trouble.")),
+        (0, _) => Tone::Good.of(format!("{services}, none failing.")),
         (1, _) => Tone::Bad.of(format!("1 of {services} needs attention{more}.")),
         _ => Tone::Bad.of(format!("{troubled} of {services} need attention{more}.")),
     }
@@ -320,31 +335,52 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
         // Of a service that is well, a rollback restores only the image.
         let needs_choice = service.changed.is_none() && service.returned.iter().any(|back| !back.parts.is_empty());
         let undo = if needs_choice {
-            format!("choose a revision to go back to with {}", Command::Revisions(name.clone()))
+            format!("choose a revision to roll back to with {}", Command::Revisions(name.clone()))
         } else {
-            format!("undo that with {}", Command::rollback(name))
+            format!("roll it back with {}", Command::rollback(name))
         };
         let keep = format!("keep it with {}", Command::Apply(service.group.clone(), vec![Flag::AcceptDrift]));
-        out.hint(&format!("{name} runs a rolled-back revision again: {undo}, or {keep}"));
+        out.hint(&format!("{name} is running a revision that was rolled back earlier: {undo}, or {keep}"));
     }
     let drifted = status.services.iter().filter(|service| service.drifted_from.is_some() && service.returned.is_none());
     for group in drifted.map(|service| &service.group).collect::<BTreeSet<_>>() {
         let apply = |flag| Command::Apply(group.clone(), vec![flag]);
-        out.hint(&(apply(Flag::Drift) + " goes back to the pins; " + apply(Flag::AcceptDrift) + " pins what runs"));
+        out.hint(
+            &(apply(Flag::Drift)
+                + " restores the pinned images; "
+                + apply(Flag::AcceptDrift)
+                + " pins the running images"),
+        );
     }
     for service in world.services.values().filter(|service| world.has_leftover_hold(service)) {
         if status.services.iter().any(|shown| shown.name == service.name) {
-            out.hint(&format!("{} ends the leftover hold of {}", Command::rollback(&service.name), service.name));
+            out.hint(&format!(
+                "{} removes the update delay that a canary left on {}",
+                Command::rollback(&service.name),
+                service.name
+            ));
         }
     }
     for entry in world.unfinished() {
         let group = &entry.ticket.labels.group;
         if only.is_none_or(|only| *group == only.to_string()) {
             out.hint(&format!(
-                "a change of {group} is {}: see {}",
+                "a change to {group} is {}: see {}",
                 entry.outcome(),
                 Command::Resume(entry.ticket.name(), Vec::new())
             ));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn victims_in_the_same_stack_lose_their_prefix_only_with_short_names() {
+        let victims = ["support_api".to_owned(), "shop_web".to_owned()];
+        assert_eq!(describe_victims(&victims, "support", Naming::Short), "likely breaks api, shop_web");
+        assert_eq!(describe_victims(&victims, "support", Naming::Full), "likely breaks support_api, shop_web");
     }
 }

@@ -34,7 +34,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
 
     let mut document = Document::default();
     if list.services.is_empty() {
-        document.say("No task runs.");
+        document.say("No tasks are running.");
     }
     document.table(if args.target.is_some() { task_table(&list) } else { service_table(&list) });
     if args.all_nodes {
@@ -44,7 +44,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     document.gap();
     add_unmeasured(&mut document, &list, if args.all_nodes { &list.nodes } else { &[] });
     if !args.all_nodes && session.guard != WriteProtection::ReadOnly {
-        document.hint(0, "add `--all-nodes` to measure every node, with its disk and its tasks");
+        document.hint(0, "add `--all-nodes` to measure the tasks and disks of all nodes");
     }
     document.gap();
     let found = list
@@ -95,7 +95,7 @@ fn service_table(list: &UsageList) -> Table {
         table.row([Text::from(&row.name), cpu, memory, Tone::Quiet.of(note)]);
     }
     if list.services.iter().any(|row| row.usage.is_some() && row.tasks.len() > 1) {
-        table.line("", Tone::Quiet.of("Each service shows its busiest task."));
+        table.line("", Tone::Quiet.of("Each row shows the busiest task of the service."));
     }
     table
 }
@@ -136,8 +136,32 @@ pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
 /// Counts the tasks that were not measured, unless the row of their node has said why.
 fn add_unmeasured(document: &mut Document, list: &UsageList, shown: &[NodeRow]) {
     let is_explained = |host: &str| shown.iter().any(|node| node.hostname == host && node.not_measured.is_some());
-    let tasks = list.services.iter().flat_map(|row| &row.tasks).filter(|task| !is_explained(&task.node));
-    for (why, tasks) in grouped_as_met(tasks.filter_map(|task| Some((task.not_measured.as_ref()?, task)))) {
-        document.say(&format!("{} not measured: {why}", counted(tasks.len(), "task")));
+    let mut unmeasured: Vec<(&str, &str)> = Vec::new();
+    for row in &list.services {
+        let tasks = row.tasks.iter().filter(|task| !is_explained(&task.node));
+        unmeasured.extend(tasks.filter_map(|task| task.not_measured.as_deref()).map(|why| (why, row.name.as_str())));
+    }
+    for (why, services) in grouped_as_met(unmeasured) {
+        document.say(&describe_unmeasured(services, why));
+    }
+}
+
+/// `services` has the name of each task's service, with the tasks of a service next to each other.
+fn describe_unmeasured(mut services: Vec<&str>, why: &str) -> String {
+    let tasks = counted(services.len(), "task");
+    services.dedup();
+    format!("{tasks} not measured ({}): {why}", join_names(&services, 3))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unmeasured_tasks_are_counted_and_each_service_is_named_once() {
+        assert_eq!(
+            describe_unmeasured(vec!["shop_api", "shop_api", "shop_web"], "on another node"),
+            "3 tasks not measured (shop_api, shop_web): on another node"
+        );
     }
 }

@@ -159,7 +159,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         session.out.json(&WhyOutput { services: views, chart, node: None, unread_logs });
     } else {
         if views.is_empty() && !is_stack {
-            session.out.success(&format!("no service of {} is in trouble", group.name));
+            session.out.success(&format!("no service in {} is failing", group.name));
         }
         document.gap();
         if all_nodes {
@@ -188,7 +188,8 @@ fn unmeasured(world: &World, services: &[&Service]) -> Option<String> {
         limited.filter(|service| world.running_tasks(&service.id).any(|task| world.task_usage(task).is_none()));
     let names: Vec<&str> = unmeasured.map(|service| service.name.as_str()).collect();
     let how = if world.is_sampling() { "" } else { "; `--all-nodes` measures other nodes too" };
-    (!names.is_empty()).then(|| format!("not checked for CPU and memory limits: {}{how}", join_names(&names, 3)))
+    (!names.is_empty())
+        .then(|| format!("CPU and memory usage was not checked against the limits of {}{how}", join_names(&names, 3)))
 }
 
 fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
@@ -231,7 +232,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
             document.paragraph("", name.clone() + Tone::Bad.of(&found.symptom));
             diagnoses::add(&mut document, found, &[]);
         } else if node.is_lost_manager() && report.conditions.is_empty() {
-            document.paragraph("", name.clone() + Tone::Bad.of("the leader does not reach this manager"));
+            document.paragraph("", name.clone() + Tone::Bad.of("the leader cannot reach this manager"));
         } else if report.conditions.is_empty() {
             document.paragraph("", name.clone() + Tone::Good.of("ready and active"));
         }
@@ -243,16 +244,16 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
             document.paragraph("  ", absence.describe(now));
         }
         if !report.moved.is_empty() {
-            document.paragraph("  ", format!("its tasks are {}", describe_moves(&report.moved)));
+            document.paragraph("  ", format!("the node's tasks are {}", describe_moves(&report.moved)));
         }
         for (service, running, desired) in &report.short {
-            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: {running} of {desired} tasks run"));
+            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: {running} of {desired} tasks running"));
         }
         for (service, node) in &report.on_one_node {
-            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: all its running tasks are on {node}"));
+            document.paragraph(Tone::Warning.of("  ! "), format!("{service}: all running tasks are on {node}"));
         }
         if node.state == NodeState::Ready && node.availability != Availability::Active && diagnosis.is_none() {
-            document.hint(2, &(Command::ActivateNode(node.hostname.clone()) + " lets it take tasks again"));
+            document.hint(2, &(Command::ActivateNode(node.hostname.clone()) + " lets the node accept tasks again"));
         }
         if world.is_sampling() {
             document.gap();
@@ -268,7 +269,7 @@ fn add_placement(document: &mut Document, service: &Service, found: &PlacementDi
     let count: u64 = found.pending.iter().map(|reason| reason.tasks).sum();
     let name = Tone::Strong.of(&service.name) + ": ";
     if found.has_no_node {
-        document.paragraph("", name.clone() + Tone::Bad.of("this global service runs on no node"));
+        document.paragraph("", name.clone() + Tone::Bad.of("this global service is not running on any node"));
     } else if count == 0 && !found.nodes.iter().any(|node| node.verdict == NodeVerdict::NoTask) {
         return;
     }
@@ -284,7 +285,7 @@ fn add_placement(document: &mut Document, service: &Service, found: &PlacementDi
     document.table(node_table(found));
     let more = found.nodes.len().saturating_sub(MOST);
     if more > 0 {
-        document.say(&format!("… {more} more {}; `--json` has all", plural(more, "node")));
+        document.say(&format!("… {more} more {}; `--json` lists all", plural(more, "node")));
     }
     for note in &found.notes {
         document.paragraph(Tone::Quiet.of("note: "), note);
@@ -311,7 +312,7 @@ fn node_table(found: &PlacementDiagnosis) -> Table {
     for node in found.nodes.iter().take(MOST) {
         let mut row = vec![Text::from(&node.name)];
         if node.verdict == NodeVerdict::HasTask {
-            row.push(Tone::Good.of("has its task"));
+            row.push(Tone::Good.of("has a task"));
         } else {
             row.extend(node.checks.iter().enumerate().map(|(at, check)| match check.state {
                 ConditionState::Met => Text::from(&check.detail),

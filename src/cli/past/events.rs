@@ -29,7 +29,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
     let until = args.until.as_deref().map(|text| parse_since(text, now, offset())).transpose();
-    let until = until.map_err(|message| usage(message, "`--until 2h` leaves out the last two hours"))?;
+    let until = until.map_err(|message| usage(message, "`--until 2h` excludes the last two hours"))?;
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
@@ -47,7 +47,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }
     if printer.printed.is_empty() && !args.json {
-        session.out.say("nothing happened that this machine or the journal knows of");
+        session.out.say("no events were recorded on this machine or in the journal");
     }
     Ok(Exit::Done)
 }
@@ -77,7 +77,7 @@ async fn follow(
         && let Err(cause) = check_room(folder)
     {
         let folder = folder.display();
-        printer.out.warn(&format!("nothing is recorded, {folder} cannot be written: {cause}"), "");
+        printer.out.warn(&format!("events are not being recorded: cannot write to {folder}: {cause}"), "");
     }
     let mut link = ConnectionState::Connecting;
     let mut loss = None;
@@ -100,7 +100,7 @@ async fn follow(
         goes_on(&printer)
     };
     let recorded = record_while(session.cluster, &session.config.settings, session.guard, look).await;
-    recorded.map(|()| Exit::Done).map_err(|error| usage(format!("cannot receive signals: {error}"), ""))
+    recorded.map(|()| Exit::Done).map_err(|error| usage(format!("cannot listen for signals: {error}"), ""))
 }
 
 /// The printer of a timeline: each entry once.

@@ -123,7 +123,7 @@ pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId
         session.out.warn(warning, "");
     }
     if warnings.len() > WARNINGS {
-        session.out.warn(&format!("{} more lines are left out", warnings.len() - WARNINGS), "");
+        session.out.warn(&format!("{} more warnings are not shown", warnings.len() - WARNINGS), "");
     }
     fold(events)
 }

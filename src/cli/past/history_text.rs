@@ -66,7 +66,7 @@ pub(super) fn add(
         add_details(&mut table, session, change, service, false);
     }
     if !table.is_empty() {
-        document.title("Only in the local log of this machine");
+        document.title("Changes recorded only on this machine");
         document.table(table);
     }
 

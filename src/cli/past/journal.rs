@@ -11,7 +11,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Tone};
 
-const LEFT_JOB: &str = "a job left by an interrupted pinnace";
+const LEFT_JOB: &str = "a helper service left behind by an interrupted pinnace process";
 
 /// Lists the faulty entries; exit code 1 if there are any.
 pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
@@ -23,7 +23,7 @@ pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let can_repair = entries.iter().any(|entry| entry.repair != "keep");
     show(&session, &place, entries, json);
     if can_repair {
-        session.out.hint(&(Command::ShowJournalRepair + " shows what it would do"));
+        session.out.hint(&(Command::ShowJournalRepair + " previews the repair"));
     }
     Ok(if is_sound { Exit::Done } else { Exit::Trouble })
 }
@@ -33,7 +33,7 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
     let session = Session::open(cli)?;
     let mut stored = session.cluster.journal.audited().await?;
     let vanished = removable_groups(&session, &stored).await.unwrap_or_else(|failure| {
-        session.out.warn(&format!("it is not known which groups still exist: {}", failure.message), "");
+        session.out.warn(&format!("cannot check which stacks and services still exist: {}", failure.message), "");
         Vec::new()
     });
     stored.retain(|config| !vanished.iter().flat_map(|group| &group.entries).any(|entry| entry.config == config.name));
@@ -72,7 +72,10 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
         }
         let action = if yes && failed.is_none() { "removed" } else { "remove" };
         summaries.push(format!("{group} no longer exists"));
-        summaries.push(format!("  repair: {action} its entries ({}), with its history and its pins", configs.len()));
+        summaries.push(format!(
+            "  repair: {action} its journal entries ({}), including its history and pins",
+            configs.len()
+        ));
     }
     show(&session, &place, entries, json);
     if !json {
@@ -84,7 +87,7 @@ pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool
         return Err(fault.into());
     }
     if open > 0 && !yes {
-        session.out.hint(&("nothing was changed; repair it with " + Command::RepairJournal));
+        session.out.hint(&("nothing was changed; repair the journal with " + Command::RepairJournal));
         return Ok(Exit::Choice);
     }
     Ok(Exit::Done)
@@ -135,7 +138,7 @@ fn left_job(name: &str, is_repaired: bool) -> JournalFaultEntry {
     JournalFaultEntry {
         config: name.to_owned(),
         problem: LEFT_JOB.to_owned(),
-        harm: "it stays in `docker service ls`".to_owned(),
+        harm: "it clutters `docker service ls`".to_owned(),
         repair: "remove".to_owned(),
         hint: None,
         is_repaired,
@@ -149,7 +152,7 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
         return;
     }
     if faults.is_empty() {
-        out.success("every entry of the journal can be read");
+        out.success("all journal entries are readable");
     }
     for fault in &faults {
         let name =
@@ -159,11 +162,11 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
         let repair = match (fault.repair.as_str(), fault.is_repaired) {
             ("remove", false) => "remove it",
             ("remove", true) => "removed",
-            ("restore", false) => "write the record again, from this machine's log",
-            ("restore", true) => "written again, from this machine's log",
+            ("restore", false) => "restore the record from this machine's log",
+            ("restore", true) => "restored from this machine's log",
             _ => "none",
         };
-        document.labelled(2, &[("harm:", fault.harm.clone()), ("repair:", repair.to_owned())]);
+        document.labelled(2, &[("effect:", fault.harm.clone()), ("repair:", repair.to_owned())]);
         document.hint(2, fault.hint.as_deref().unwrap_or_default());
         out.print(&document);
     }

@@ -60,7 +60,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
                     .await
                     .map_or_else(Some, |wrong| wrong.map(|answer| answer.to_string()))
             {
-                session.out.remark(&format!("{} is not recorded: probe {probe}: {why}", seen.service));
+                session.out.remark(&format!("{} was not recorded: probe {probe}: {why}", seen.service));
                 unprobed.push(seen.service);
             } else {
                 found.push(seen);
@@ -87,14 +87,14 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         session.out.success(&format!("recorded {} as working with {}", seen.service, session.out.image(&seen.image)));
     }
     for (group, number) in &released {
-        session.out.success(&format!("{group}: kept as release {number}"));
+        session.out.success(&format!("{group}: stored as release {number}"));
     }
     if report.recorded.is_empty() && unprobed.is_empty() && released.is_empty() {
-        session.out.success("nothing to record: the history already has every stable image");
+        session.out.success("nothing to record: all stable images are already in the history");
     }
     if !report.unstable.is_empty() {
         let names = report.unstable.join(", ");
-        session.out.remark(&format!("not recorded, because not healthy for long enough: {names}"));
+        session.out.remark(&format!("not recorded (not healthy for long enough): {names}"));
     }
     Ok(Exit::Done)
 }

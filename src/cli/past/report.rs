@@ -111,10 +111,10 @@ async fn lines_of(session: &Session, task: &Task) -> Vec<String> {
     let found = session.cluster.postmortem(&task.id).await;
     let lines: Vec<String> = found.output.into_iter().rev().take(LINES).rev().map(|line| line.text).collect();
     match found.last_words {
-        Ok(None) => vec!["(it wrote no log)".to_owned()],
+        Ok(None) => vec!["(the task logged nothing)".to_owned()],
         // A stack trace may have pushed the error out of the last lines.
         Ok(Some(words)) if !lines.iter().any(|line| line.contains(&words.excerpt[words.main])) => words.excerpt,
         Ok(Some(_)) => lines,
-        Err(why) => vec![pinnace_core::text::sanitize::clean(&format!("(its log cannot be read: {why})"))],
+        Err(why) => vec![pinnace_core::text::sanitize::clean(&format!("(cannot read the task's log: {why})"))],
     }
 }

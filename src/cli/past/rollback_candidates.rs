@@ -128,19 +128,19 @@ impl Candidates {
         if table.is_empty() {
             return;
         }
-        document.title(&format!("What {service} has now, and had before"));
+        document.title(&format!("Current and earlier versions of {service}"));
         document.table(table);
         if let more @ 1.. = self.rows.len() - self.rows.iter().filter(is_listed).count() {
             document.paragraph(
                 "",
-                Tone::Quiet.prose(format!("`--verbose` adds {} of this image.", counted(more, "other tag"))),
+                Tone::Quiet.prose(format!("`--verbose` also lists {} of this image.", counted(more, "other tag"))),
             );
         }
         if self.rows.iter().any(|row| !row.is_now) {
             let target = if has_revisions { "REVISION" } else { "IMAGE" };
             document.hint(
                 0,
-                &("go back with " + Command::Rollback(service.to_owned(), vec![Flag::To(target.to_string())])),
+                &("roll back with " + Command::Rollback(service.to_owned(), vec![Flag::To(target.to_string())])),
             );
         }
     }
@@ -183,7 +183,7 @@ impl Candidates {
         let candidate = self.image(row);
         let mut notes = Vec::new();
         if candidate.image.digest.is_none() && Digest::parse(&row.editable_fields.image).is_none() {
-            notes.push("tag only".to_owned());
+            notes.push("no digest".to_owned());
         }
         if is_verbose || Pullable::of(&self.facts, &row.editable_fields.image) == Pullable::Gone {
             notes.push(format!("registry: {}", candidate.available));
@@ -212,7 +212,7 @@ fn result(row: &RollbackCandidate) -> Text {
         return if row.fared.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
     }
     if row.fared == ImageRunOutcome::Unknown {
-        return Text::from("not known if it worked");
+        return Text::from("unknown");
     }
     let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
     let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };

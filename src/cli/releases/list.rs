@@ -42,7 +42,7 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         );
         for entry in entries {
             let when = entry.at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
-            let mark = Tone::Good.of(if entry.runs_now { " (runs now)" } else { "" });
+            let mark = Tone::Good.of(if entry.runs_now { " (current)" } else { "" });
             table.row([
                 entry.number.to_string().into(),
                 when.into(),
@@ -60,10 +60,10 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         session.out.hint(&(Command::DropReleases + " removes releases"));
     }
     match (output.enabled, output.skipped.is_empty()) {
-        (false, true) => session.out.say(&format!("this swarm keeps no releases; {}", enable_hint())),
+        (false, true) => session.out.say(&format!("releases are not enabled in this swarm; {}", enable_hint())),
         (false, false) => tell_loss(&session.out, &ReleaseLoss::Key),
         (true, _) if output.releases.is_empty() => {
-            session.out.say(&format!("no release yet; {} stores what works now", Command::Record));
+            session.out.say(&format!("no releases yet; {} stores the working services as a release", Command::Record));
         }
         (true, _) => {}
     }

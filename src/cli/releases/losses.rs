@@ -15,13 +15,14 @@ use crate::out::Printer;
 pub fn tell_loss(out: &Printer, loss: &ReleaseLoss) {
     let hint = match loss {
         ReleaseLoss::Key => format!(
-            "create the service {KEY_SERVICE} again with your copy of the key; without one, \
-             {} removes them, and {} starts again",
+            "recreate the service {KEY_SERVICE} with your copy of the key; if you have no copy, \
+             {} removes the unreadable releases, and {} starts over",
             Command::DisableReleases,
             Command::EnableReleases
         ),
         ReleaseLoss::Releases(_) => {
-            "keep configs named `pinnace.*` out of your clean-ups: they hold the releases and the journal".to_owned()
+            "exclude configs named `pinnace.*` from your clean-ups: they contain the releases and the journal"
+                .to_owned()
         }
     };
     out.warn(&loss.describe(), &hint);
@@ -43,7 +44,7 @@ pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupK
             // If this fails, the next verb warns again.
             let _ = Box::pin(session.cluster.docker.accept_release_loss(&group)).await;
             if let Some(kept) = super::keep(session, world, &group, &BTreeSet::new()).await {
-                session.out.remark(&format!("{group}: what works now is kept as release {}", kept.number));
+                session.out.remark(&format!("{group}: stored the current working state as release {}", kept.number));
             }
         }
     }

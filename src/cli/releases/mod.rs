@@ -22,8 +22,8 @@ use super::failure::{Exit, Failure, usage};
 pub async fn run(cli: &CliContext, args: &ReleasesArgs) -> Result<Exit, Failure> {
     if args.group.is_some() && args.verb.is_some() {
         return Err(usage(
-            "a group cannot come before that command",
-            "`enable` and `disable` are for the whole swarm; the other is `drop GROUP N`",
+            "a stack or service name cannot come before the subcommand",
+            "`enable` and `disable` apply to the whole swarm; to remove a release, use `drop GROUP N`",
         ));
     }
     let session = Session::open(cli)?;
@@ -73,10 +73,10 @@ pub async fn removed(session: &Session, world: &World, name: &str) -> Option<Fai
     }
     let (group, scope) = target(session, world, name).await.ok()?;
     let number = session.cluster.docker.releases(&group).await.ok()?.last_with(&scope)?.number;
-    let hint = Command::restore(name, number) + " brings it back";
+    let hint = Command::restore(name, number) + " restores it";
     Some(usage(format!("{name} was removed"), hint))
 }
 
 pub fn list_hint(group: &GroupKey) -> Hint {
-    Command::Releases(Some(group.to_string())) + " lists them"
+    Command::Releases(Some(group.to_string())) + " lists the releases"
 }

@@ -15,7 +15,7 @@ use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure, trouble, usage};
 
 pub fn enable_hint() -> Hint {
-    Command::EnableReleases + " starts keeping them"
+    Command::EnableReleases + " turns them on"
 }
 
 pub(super) async fn enable(
@@ -28,15 +28,28 @@ pub(super) async fn enable(
     // A new key opens none of the releases that a lost one has left.
     super::warn_of_loss(session, None).await;
     let Some(keep) = session.cluster.docker.enable_releases(keep).await? else {
-        let hint = format!("if nothing needs it, remove it: `docker service rm {KEY_SERVICE}`");
-        return Err(trouble(format!("a service {KEY_SERVICE} exists, and has no key"), hint));
+        let hint = format!("if you do not need that service, remove it: `docker service rm {KEY_SERVICE}`");
+        return Err(trouble(
+            format!("a service named {KEY_SERVICE} already exists, but contains no release key"),
+            hint,
+        ));
     };
     let terms = [
         "Releases are enabled for every manager and pipeline of this swarm.".to_owned(),
-        format!("What is stored: the last {keep} working specs of each stack or lone service, with the values of their variables, as encrypted configs."),
-        "Who can read them: anyone who can inspect services and read configs. That includes passwords that you replace later.".to_owned(),
-        format!("pinnace has added the service {KEY_SERVICE}, which holds their key and runs no task. If you remove it, all releases are lost."),
-        "After another tool's deploy, `wait`, `record` or an open console stores the release, once it has seen it work.".to_owned(),
+        format!(
+            "What is stored: the last {keep} working specs of each stack or standalone service, including \
+         the values of environment variables, as encrypted configs."
+        ),
+        "Who can read them: anyone who can inspect services and read configs. Old passwords stay readable after \
+         you replace them."
+            .to_owned(),
+        format!(
+            "pinnace has added the service {KEY_SERVICE}, which stores the encryption key and runs no \
+         tasks. If you remove this service, all releases are lost."
+        ),
+        "If you deploy with another tool, `pinnace wait`, `pinnace record` or an open console stores the \
+         release once the services work."
+            .to_owned(),
     ];
     for line in &terms {
         if json { session.out.remark(line) } else { session.out.say(line) }
@@ -47,7 +60,7 @@ pub(super) async fn enable(
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
             Some(release) if json => kept.push(KeptRelease { group: group.to_string(), number: release.number }),
-            Some(release) => session.out.success(&clean(&format!("{group}: kept as release {}", release.number))),
+            Some(release) => session.out.success(&clean(&format!("{group}: stored as release {}", release.number))),
             None => waiting.push(group.to_string()),
         }
     }
@@ -55,9 +68,10 @@ pub(super) async fn enable(
         session.out.json(&ReleasesEnabled { enabled: true, keep, releases: kept, not_stored: waiting });
     } else if !waiting.is_empty() {
         let names = clean(&join_names(&waiting, 10));
-        session
-            .out
-            .remark(&format!("not stored yet: {names}; run {} once they work and have settled", Command::Record));
+        session.out.remark(&format!(
+            "no release stored yet for {names}; run {} once the services are healthy and stable",
+            Command::Record
+        ));
     }
     Ok(Exit::Done)
 }
@@ -72,7 +86,7 @@ pub(super) async fn disable(
     admit_journal_write(session, removal.ack_cluster.as_deref()).await?;
     let count = docker.release_configs().await?.len();
     if count > 0 || world.keeps_releases() {
-        acknowledge(removal, &format!("the key and {}", counted(count, "release")))?;
+        acknowledge(removal, &format!("the encryption key and {}", counted(count, "release")))?;
     }
     let removed = docker.disable_releases().await?;
     if json {

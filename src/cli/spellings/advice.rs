@@ -69,7 +69,8 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     if lines.is_empty() || lines.iter().any(|line| command.clone().try_get_matches_from(line).is_err()) {
         return match meaning {
             Meaning::Updates(edits) if *edits == OF_SERVICE => cluster.sentence(&format!(
-                "`pinnace update SERVICE --image IMAGE` changes the image, and `pinnace set SERVICE --env-add NAME=VALUE` a variable; for anything else, {BY_FILE}"
+                "`pinnace update SERVICE --image IMAGE` changes the image, and \
+                 `pinnace set SERVICE --env-add NAME=VALUE` sets an environment variable; for anything else, {BY_FILE}"
             )),
             Meaning::Updates([("--replicas", _)]) => "see `pinnace scale --help`".to_owned(),
             Meaning::Writes(pattern) | Meaning::Assigns(pattern) => {

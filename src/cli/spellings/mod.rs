@@ -59,7 +59,9 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
         (None, _) => return Ok(words.iter().map(OsString::from).collect()),
     };
     if verb == "tasks" && rest.iter().any(|word| word == "--json") {
-        return Err("the list of tasks has no JSON\nhint: `pinnace top --json` has the running tasks, and `pinnace status --json` the services\n".to_owned());
+        return Err("the task list has no JSON output\nhint: use `pinnace top --json` for running tasks, or \
+         `pinnace status --json` for services\n"
+            .to_owned());
     }
 
     let mut line = global.to_vec();
@@ -85,9 +87,7 @@ fn find<'a>(table: Spellings, typed: &'a [&'a str]) -> Option<Found<'a>> {
 /// `typed` is the end of `line`, from its verb on. A command that both tools have counts as Docker's if only Docker takes its arguments.
 fn find_of_docker<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) -> Option<Found<'a>> {
     match typed {
-        ["update", rest @ ..] if surplus_word(command, line).is_some() => {
-            Some(("update", &SET_FLAGS, rest))
-        }
+        ["update", rest @ ..] if surplus_word(command, line).is_some() => Some(("update", &SET_FLAGS, rest)),
         ["restart", rest @ ..] if surplus_word(command, line).is_some_and(|word| !word.starts_with('-')) => {
             Some(("restart", &RESTART_SEVERAL, rest))
         }

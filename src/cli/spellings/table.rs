@@ -43,8 +43,8 @@ const OF_NODE: &[Edit] = &[
 
 pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy STACK -c FILE`";
 
-const REMOVE: &str =
-    "use `docker service rm SERVICE`, or take it out of the stack file and run `pinnace deploy STACK -c FILE --prune`";
+const REMOVE: &str = "use `docker service rm SERVICE`, or remove the service from the stack file and run \
+      `pinnace deploy STACK -c FILE --prune`";
 
 /// The first spelling that matches counts.
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
@@ -54,12 +54,13 @@ pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("update @ --image %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 
 pub(super) const APPLY_FILE: Meaning = Meaning::Advice("`pinnace deploy -c FILE STACK` deploys a stack file");
-pub(super) const EARLIER_LOGS: Meaning = Meaning::Advice("`pinnace logs SERVICE` has the lines of ended tasks too");
+pub(super) const EARLIER_LOGS: Meaning = Meaning::Advice("`pinnace logs SERVICE` also shows the logs of stopped tasks");
 pub(super) const RESTART_SEVERAL: Meaning = Meaning::Writes("restart @");
 pub(super) const SET_FLAGS: Meaning = Meaning::Updates(OF_SERVICE);
 pub(super) const SCALE_REPLICAS: Meaning = Meaning::Updates(&[("--replicas", "scale @=%")]);
 pub(super) const SET_SETTINGS: Meaning = Meaning::Advice(
-    "`pinnace set SERVICE --env-add NAME=VALUE` changes a variable, and `pinnace set SERVICE --limit-memory SIZE` a limit",
+    "`pinnace set SERVICE --env-add NAME=VALUE` sets an environment variable, and \
+     `pinnace set SERVICE --limit-memory SIZE` sets a limit",
 );
 
 pub(super) const OF_KUBECTL: Spellings = &[
@@ -144,7 +145,8 @@ pub(super) const OF_DOCKER: Spellings = &[
     (
         &["secret", "config create"],
         Meaning::Advice(
-            "use `docker secret` or `docker config`; `pinnace deploy STACK -c FILE --rotate` deploys an edited one",
+            "use `docker secret` or `docker config`; `pinnace deploy STACK -c FILE --rotate` deploys an edited \
+             secret or config",
         ),
     ),
     (
@@ -159,7 +161,7 @@ pub(super) const OF_DOCKER: Spellings = &[
     ),
     (&["pin"], Meaning::Advice("`pinnace update SERVICE --image IMAGE:TAG` changes the image")),
     (&["unpin"], Meaning::Advice("`pinnace apply STACK --unpin SERVICE` clears a pin")),
-    (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` chooses one")),
+    (&["context"], Meaning::Advice("use `docker context`; `pinnace --context NAME` selects a context")),
     (&["login", "logout"], Meaning::Advice("pinnace uses the credentials of `docker login`")),
     (&["network", "volume", "swarm", "system", "container", "image", "build", "pull", "push"], Meaning::LeftToDocker),
     (

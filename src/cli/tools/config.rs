@@ -3,6 +3,7 @@
 use std::io::Write as _;
 
 use pinnace_core::settings::ClusterSettings;
+use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput};
 use pinnace_engine::version_manifest::CacheFolder;
@@ -16,20 +17,23 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out::{Document, Fit, Table, Text, Tone};
 
 fn no_home() -> Failure {
-    usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
+    usage("cannot find the configuration folder: HOME is not set", "set HOME, or specify a file with `--config`")
 }
 
 pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let shown = file.display();
     if cli.common.read_only {
-        return Err(usage("`--read-only` writes no files", "leave it out"));
+        return Err(usage("cannot write the configuration file with `--read-only`", "remove `--read-only`"));
     }
     let cannot = |error: std::io::Error| {
         if error.kind() == std::io::ErrorKind::AlreadyExists {
-            return usage(format!("{shown} already exists, and was not changed"), "edit it, or move it away first");
+            return usage(
+                format!("{shown} already exists, and was not changed"),
+                "edit the existing file, or move it away first",
+            );
         }
-        usage(format!("cannot write {shown}: {error}"), "name another file with `--config`")
+        usage(format!("cannot write {shown}: {error}"), "choose another file with `--config`")
     };
     if let Some(folder) = file.parent() {
         std::fs::create_dir_all(folder).map_err(cannot)?;
@@ -39,7 +43,7 @@ pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     if json {
         cli.out.json(&ConfigInitOutput { configuration: shown.to_string() });
     } else {
-        cli.out.success(&format!("wrote {shown}: every key is explained, and none is set"));
+        cli.out.success(&format!("wrote {shown}: all settings are explained and commented out"));
     }
     Ok(Exit::Done)
 }
@@ -53,12 +57,12 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     };
     let mut unusable: Vec<(String, String)> = config.settings.clusters.iter().filter_map(endpoint).collect();
     if let Err(why) = versions(&config.settings.manifest, Some(&file), CacheFolder::default()).check_file() {
-        let hint = "correct `file` under `[manifest]`; a relative path starts at the configuration file's folder";
+        let hint = "correct `file` under `[manifest]`; relative paths start from the configuration file's folder";
         unusable.push((format!("the version manifest cannot be used: {why}"), hint.to_owned()));
     }
     for why in config.settings.trust.iter().filter_map(pinnace_engine::signatures::why_unusable) {
         let hint =
-            "correct `key` or `root` under `[[trust]]`; a relative path starts at the configuration file's folder";
+            "correct `key` or `root` under `[[trust]]`; relative paths start from the configuration file's folder";
         unusable.push((clean(&format!("a trust rule cannot be used: {why}")), hint.to_owned()));
     }
     let mistakes = warnings.len() + unusable.len();
@@ -79,17 +83,23 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
         document.error(message);
         document.hint(2, hint);
     }
-    let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
+    let from =
+        if file.exists() { file.display().to_string() } else { "defaults: there is no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
-    document.say(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
+    let clusters = counted(config.settings.clusters.len(), "cluster");
+    document.say(&format!("theme {theme}, keymap {keymap}, {clusters} ({from})"));
     document.paragraph(
         "",
         match (mistakes, &config.settings.locked_by) {
-            (0, _) => Tone::Good.of("no mistakes"),
-            (count, Some(first)) => {
-                Tone::Bad.of(format!("{count} to correct; pinnace is read-only because of line {}", first.line))
+            (0, _) => Tone::Good.of("no errors"),
+            (count, Some(first)) => Tone::Bad.of(format!(
+                "{} to fix; pinnace is read-only because of line {}",
+                counted(count, "error"),
+                first.line
+            )),
+            (count, None) => {
+                Tone::Bad.of(format!("{} to fix; the other settings still apply", counted(count, "error")))
             }
-            (count, None) => Tone::Bad.of(format!("{count} to correct; the other lines apply")),
         },
     );
     cli.out.print(&document);

@@ -14,18 +14,19 @@ use pinnace_engine::text_files::{FileKind, name_of, read_file};
 /// Plays what can be read of a recording.
 pub async fn run(out: &Printer, file: &Path) -> Result<Exit, Failure> {
     let name = name_of(file);
-    let refused = |why: String| usage(format!("cannot play {name}: {why}"), "record one with `pinnace --record FILE`");
+    let refused =
+        |why: String| usage(format!("cannot play {name}: {why}"), "create a recording with `pinnace --record FILE`");
     let bytes = read_file(file, FileKind::Recording).map_err(|error| refused(error.to_string()))?;
     // The last line of a killed console may end within a character.
     let recording = ScreenRecording::read(&decode_lossy(bytes)).map_err(refused)?;
     let (count, first) = (recording.unreadable.len(), recording.unreadable.first().copied().unwrap_or_default());
     if recording.events.is_empty() {
-        return Err(refused("it has no frames".to_owned()));
+        return Err(refused("the recording has no frames".to_owned()));
     }
     if count > 0 {
-        let lines = format!("{count} {} of {name} cannot be read, the first is line {first}", plural(count, "line"));
-        out.warn(&format!("{lines}; frames after it may be incomplete"), "");
+        let lines = format!("{count} {} of {name} cannot be read, starting at line {first}", plural(count, "line"));
+        out.warn(&format!("{lines}; later frames may be incomplete"), "");
     }
     let played = replay(recording, offset()).await;
-    played.map(|()| Exit::Done).map_err(|error| usage(error.to_string(), "play it in a terminal"))
+    played.map(|()| Exit::Done).map_err(|error| usage(error.to_string(), "play the recording in a terminal"))
 }

@@ -72,7 +72,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     let is_first = world.members(&group).next().is_none();
     let propose = || async {
         let writes =
-            awaiting(&session, "Docker, which asks the registry of each image", docker.rehearse(&command)).await;
+            awaiting(&session, "Docker to look up each image in its registry", docker.rehearse(&command)).await;
         let writes = docker_errors::explain(writes, &command.input)?;
         // They are about the file, so they would come with each of its deploys.
         if args.how.dry_run || session.is_verbose || is_first {
@@ -80,8 +80,12 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
                 writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
             });
         }
-        let sites =
-            awaiting(&session, "the sites of `--verify`", NamedSites::propose(&sites, docker, session.deadline)).await;
+        let sites = awaiting(
+            &session,
+            "the first check of the `--verify` URLs",
+            NamedSites::propose(&sites, docker, session.deadline),
+        )
+        .await;
         Ok(Proposal { sites, ..docker.propose_stack(&command, writes).await? })
     };
     let choices = Choices { plan: &args.how.plan(), skip: &args.skip, all_at_once: false };
@@ -101,8 +105,8 @@ pub async fn restore(
     if !pace.allows_canary() && args.plan.care.canary.or(args.plan.care.canary_for).is_some() {
         let flag = if rollback.all_at_once { "--all-at-once" } else { "--stop-first" };
         return Err(usage(
-            "a canary keeps the update policy of the release",
-            format!("leave out `{flag}`, or the canary"),
+            "a canary must use the release's own update policy",
+            format!("remove either `{flag}` or the canary option"),
         ));
     }
     let session = Session::open(cli)?;
@@ -116,7 +120,7 @@ pub async fn restore(
             match error {
                 NotRestorable::Fault(fault) => fault.into(),
                 NotRestorable::Unknown if !world.keeps_releases() => {
-                    usage("this swarm keeps no releases", releases::enable_hint())
+                    usage("releases are not enabled in this swarm", releases::enable_hint())
                 }
                 NotRestorable::Unknown => usage(message, releases::list_hint(&group)),
                 NotRestorable::Unreadable(_) => trouble(message, releases::list_hint(&group)),
@@ -141,7 +145,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     for text in &args.env_add {
         let inherited = if text.is_empty() || text.contains('=') { None } else { std::env::var(text).ok() };
         let text = inherited.map_or_else(|| text.clone(), |value| format!("{text}={value}"));
-        let hint = "a NAME alone has to be set and exported in your environment";
+        let hint = "to pass NAME without a value, export that variable in your shell first";
         edits.push(Hotfix::variable(&text).map_err(|why| usage(format!("`--env-add`: {why}"), hint))?);
     }
     edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
@@ -149,14 +153,18 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     edits.extend(args.constraint_add.iter().cloned().map(Hotfix::AddConstraint));
     edits.extend(args.send_credentials.then_some(Hotfix::SendLogin));
     if args.env_rm.iter().any(|name| name.contains('=')) {
-        return Err(usage("`--env-rm` takes a name without a value", "leave out the `=` and what follows"));
+        return Err(usage("`--env-rm` takes a name without a value", "remove the `=` and the value"));
     }
     let session = Session::open(cli)?;
     let world = session.world().await?;
     let (group, service) = scale::service(&world, &args.service)?;
     for name in args.env_rm.iter().filter(|name| service.names.environment.iter().all(|own| own != *name)) {
         let meant = nearest(name, service.names.environment.iter()).map(|meant| format!("; did you mean {meant}?"));
-        session.out.remark(&format!("{} has no variable {name}{}", service.name, meant.unwrap_or_default()));
+        session.out.remark(&format!(
+            "{} has no environment variable {name}{}",
+            service.name,
+            meant.unwrap_or_default()
+        ));
     }
     for rule in &args.constraint_rm {
         if !service.constraints.iter().any(|own| Hotfix::constraint(own).as_ref() == Ok(rule)) {
@@ -220,8 +228,7 @@ where
     let rotation = proposal.rotation.clone();
     let goal = Goal::Deploy { group, proposal: Arc::new(proposal) };
     let drawn =
-        awaiting(session, "the checks of the plan", PlanWithInput::with_options(session, &mut world, goal, options))
-            .await?;
+        awaiting(session, "the plan's checks", PlanWithInput::with_options(session, &mut world, goal, options)).await?;
     let plan = &drawn.draft.plan;
     if is_rest && plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         return Ok(Exit::Done);
@@ -273,7 +280,10 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     };
     Err(Failure {
         message: format!("{name} has been failing since an earlier deploy: {harm}"),
-        hint: format!("{} says what to do; `--on-errors report` lets the deploy pass", Command::Why(name.clone())),
+        hint: format!(
+            "{} shows the cause and what to do; `--on-errors report` lets the deploy pass",
+            Command::Why(name.clone())
+        ),
         exit: Exit::Partial,
     })
 }

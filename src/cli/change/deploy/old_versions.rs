@@ -9,15 +9,17 @@ use crate::cli::connect::session::Session;
 pub(super) async fn clean_up(session: &Session, rotation: &Rotation) {
     let unused = match Box::pin(session.cluster.docker.clean_up_versions(rotation)).await {
         Ok(Ok(unused)) => unused,
-        Ok(Err(unread)) => return session.out.remark(&format!("old configs stay, because {unread}")),
+        Ok(Err(unread)) => return session.out.remark(&format!("old configs were not removed, because {unread}")),
         Err(fault) => {
-            return session.out.warn(&format!("old configs stay until the next deploy: {}", fault.why()), "");
+            return session
+                .out
+                .warn(&format!("old configs were not removed, and remain until the next deploy: {}", fault.why()), "");
         }
     };
     for same in unused.chunk_by(|(kind, _), (next, _)| kind == next) {
         let names = clean(&same.iter().map(|(_, name)| quoted(name)).collect::<Vec<_>>().join(" "));
         session.out.remark(&match same[0].0 {
-            Resource::Secret => format!("unused secrets stay; `docker secret rm {names}` removes them"),
+            Resource::Secret => format!("unused secrets were kept; `docker secret rm {names}` removes them"),
             _ => format!("removed unused configs: {names}"),
         });
     }

@@ -34,7 +34,7 @@ impl Turn {
     pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
         match newest(world, group) {
             Some(ticket) if Some(ticket.seq) != self.behind => {
-                Err(not_started(ticket, "got in first", "deploy again if yours is the newer version".to_owned()))
+                Err(not_started(ticket, "started first", "deploy again if yours is the newer version".to_owned()))
             }
             _ => Ok(self.rested),
         }
@@ -72,7 +72,7 @@ where
             return Err(refusal);
         };
         session.out.remark(&format!(
-            "change {} by {} got in first; this deploy follows it",
+            "change {} by {} started first; this deploy will run after it",
             other.name(),
             other.labels.by
         ));
@@ -91,7 +91,7 @@ pub(in crate::cli::change) async fn wait_for_rest(
     let left = session.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_sub(now));
     match tokio::time::timeout(left, awaiting(session, &what, session.cluster.journal.await_rest(&mut ticket))).await {
         Ok(rested) => Ok(rested.map(|()| Some(ticket))?),
-        Err(_) => Err(not_started(&ticket, "has not ended within the timeout", "deploy again".to_owned())),
+        Err(_) => Err(not_started(&ticket, "did not finish within the timeout", "deploy again".to_owned())),
     }
 }
 
@@ -154,7 +154,9 @@ impl Successor<'_> {
         let rerun = Rerun::after(self.rested.as_ref());
         let is_same_verb = plan.deploy.is_some() && plan.is_hotfix() == is_hotfix;
         if is_same_verb && self.asks_for_all(world, plan, progress) {
-            session.out.remark(&format!("change {} is the same and has not ended; resuming it", ticket.name()));
+            session
+                .out
+                .remark(&format!("change {} is an unfinished run of the same deploy; resuming it", ticket.name()));
             let admitted = admit_change(session, request(OperatorCommand::Continue), &how.apply).await?;
             apply::compare_secrets(session, &proposal.kept_secrets).await?;
             return apply::follow(session, admitted, &how.apply, Some(rerun), how.json).await.map(Earlier::Finished);
@@ -167,13 +169,13 @@ impl Successor<'_> {
         }
         let choices = format!("{} lists the choices", Command::Resume(ticket.name(), Vec::new()));
         if !is_same_verb || needs_decision(&ticket, plan, progress) {
-            return Err(not_started(&ticket, "is not finished, and needs a decision", choices));
+            return Err(not_started(&ticket, "is unfinished, and needs a decision", choices));
         }
 
         let admitted = admit_change(session, request(OperatorCommand::KeepAsIs), &how.apply).await?;
         session
             .out
-            .remark(&format!("change {} was interrupted; this deploy takes over what it has written", ticket.name()));
+            .remark(&format!("change {} was interrupted; this deploy continues from the state it left", ticket.name()));
         let start = ExecutionStart::prepare(&session.cluster, admitted, ticket.change.clone(), |ticket| {
             rerun.is_silent(ticket)
         })
@@ -183,9 +185,15 @@ impl Successor<'_> {
         let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode);
         let options = ExecuteOptions { is_rerun: true, settle: Duration::ZERO, ..options };
         let control = ChangeChannels { orders: unbounded_channel().1, events: unbounded_channel().0 };
-        match awaiting(session, "the takeover", execute(session.cluster.clone(), start, options, control)).await? {
+        match awaiting(
+            session,
+            "the interrupted change to be closed",
+            execute(session.cluster.clone(), start, options, control),
+        )
+        .await?
+        {
             RunOutcome::Ended(_) => Ok(Earlier::Closed),
-            _ => Err(not_started(&ticket, "could not be ended", choices)),
+            _ => Err(not_started(&ticket, "could not be closed", choices)),
         }
     }
 

@@ -107,7 +107,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     session.need_journal(&mut world).await?;
     let services = chosen_services(&world, asked)?;
     if services.is_empty() && !asked.filters.is_empty() {
-        session.out.warn("no service matches `--filter`", "it reads the labels under `deploy.labels`");
+        session.out.warn("no service matches `--filter`", "`--filter` matches the labels under `deploy.labels`");
     }
     let groups: BTreeSet<GroupKey> = listed(&world, &services).into_iter().map(GroupKey::of).collect();
     let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;

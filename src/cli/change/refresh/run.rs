@@ -71,16 +71,17 @@ impl<'a> Run<'a> {
             if self.asked.dry_run {
                 let name = ticket.name();
                 session.out.remark(&format!(
-                    "change {name} of an earlier refresh has not ended; its outcome may change this plan"
+                    "change {name} from an earlier refresh is unfinished; its outcome may affect this plan"
                 ));
                 continue;
             }
             let rested = wait_for_rest(session, world, group).await?.unwrap_or(ticket);
             let progress = &Progress::of_ticket(&rested, plan.steps.len());
             if !rested.labels.state.is_terminal() && !needs_decision(&rested, &plan, progress) {
-                session
-                    .out
-                    .remark(&format!("change {} of an earlier refresh has not ended; finishing it", rested.name()));
+                session.out.remark(&format!(
+                    "change {} from an earlier refresh is unfinished; finishing it now",
+                    rested.name()
+                ));
                 let request = Request::TakeOver {
                     change: &rested.change,
                     plan: &plan,
@@ -124,7 +125,7 @@ impl<'a> Run<'a> {
             }
             Freshness::Stale(why) => self.queue.refuse(at, why.clone()),
             Freshness::Incomplete | Freshness::Checking => {
-                self.queue.refuse(at, "its plan could not be checked".to_owned());
+                self.queue.refuse(at, "the plan could not be checked".to_owned());
             }
         }
         Ok(())

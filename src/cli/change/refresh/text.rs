@@ -58,7 +58,7 @@ pub(super) fn print_plan(session: &Session, asked: &Asked, plan: &RefreshPlan) {
     add_remarks(session, &plan.remarks, &mut document);
     if plan.larger > 0 {
         let text = format!(
-            "{} a larger update, which {} lists",
+            "{} a larger update available; see {}",
             if plan.larger == 1 { "1 service has".to_owned() } else { format!("{} services have", plan.larger) },
             Command::Outdated
         );
@@ -220,8 +220,12 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResu
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
             (
                 "next",
-                if is_barred { "no refresh takes this build again" } else { "the next refresh tries it again" }
-                    .to_owned(),
+                if is_barred {
+                    "future refreshes will skip this build"
+                } else {
+                    "the next refresh will try this build again"
+                }
+                .to_owned(),
             )
         }));
     } else {

@@ -31,12 +31,12 @@ const CONTROL_PLANE: &str = "http://control-plane.demo.example:3000";
 pub async fn run(cli: &CliContext, args: DemoArgs) -> Result<Exit, Failure> {
     if !args.command.is_empty() {
         return Err(usage(
-            "the demo takes no command",
-            "`pinnace demo --shell` opens a shell whose commands reach the demo",
+            "`pinnace demo` does not accept a command",
+            "`pinnace demo --shell` opens a shell in which you can run commands against the demo",
         ));
     }
     if args.shell && shell::is_inside() {
-        return Err(usage("this is the demo's shell already", "for a new demo, leave it with `exit` first"));
+        return Err(usage("you are already in a demo shell", "to start a new demo, run `exit` first"));
     }
     sweep(&std::env::temp_dir());
     let folder =
@@ -44,7 +44,7 @@ pub async fn run(cli: &CliContext, args: DemoArgs) -> Result<Exit, Failure> {
             usage(format!("cannot create a temporary folder: {error}"), "set TMPDIR to a writable folder")
         })?;
     let mut swarms = Vec::new();
-    for demo in demo_world(outside()).map_err(|why| usage(why, "report this"))? {
+    for demo in demo_world(outside()).map_err(|why| usage(why, "please report this bug"))? {
         let sim = Sim::start_now(demo.world, 1.0);
         keep_moving(&sim, demo.name);
         swarms.push((demo.name, sim));

@@ -38,11 +38,11 @@ pub(super) async fn run(out: &Printer, folder: &Path, swarms: &[(&str, Arc<Sim>)
     let mut shell = prepare(folder, swarms).map_err(|error| {
         usage(format!("cannot set up the demo in {}: {error}", folder.display()), "set TMPDIR to a short path")
     })?;
-    out.say("In this shell, pinnace and docker reach a simulated swarm.");
+    out.say("In this shell, pinnace and docker connect to a simulated swarm.");
     out.say("Start with `pinnace status`, or with `pinnace` for the console. `exit` ends the demo, and deletes this folder.");
     match shell.status().await {
         Ok(_) => Ok(Exit::Done),
-        Err(error) => Err(usage(format!("cannot start your shell: {error}"), "set SHELL to its path")),
+        Err(error) => Err(usage(format!("cannot start your shell: {error}"), "set SHELL to the path of your shell")),
     }
 }
 
@@ -82,11 +82,14 @@ pub fn clusters(common: &CommonArgs) -> Result<Vec<(String, TestContext)>, Failu
         return Ok(Vec::new());
     };
     let Some(folder) = socket.parent().filter(|_| socket.exists()) else {
-        return Err(usage("the demo of this shell has ended", format!("leave the shell, or unset {VARIABLE}")));
+        return Err(usage(
+            "the demo that started this shell has ended",
+            format!("leave the shell, or unset {VARIABLE}"),
+        ));
     };
     if common.host.is_some() || common.context.iter().any(|name| !DEMO_CLUSTERS.contains(&name.as_str())) {
-        let message = format!("this is the demo's shell, whose clusters are {}", DEMO_CLUSTERS.join(", "));
-        return Err(usage(message, "leave it with `exit` to reach your own"));
+        let message = format!("this is a demo shell, which can only reach the clusters {}", DEMO_CLUSTERS.join(", "));
+        return Err(usage(message, "run `exit` to leave the demo and reach your own clusters"));
     }
     let reach = |name: &str| {
         let registry = registry_socket(folder, name);
