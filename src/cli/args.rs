@@ -109,7 +109,7 @@ fn foreign_flags(command: &Command, typed: &str) -> BTreeMap<String, String> {
 
 /// Refuses a blank value, which is what an unset variable of a script leaves. It would clear a pin, or be the beginning of any id.
 fn not_blank(text: &str) -> Result<String, &'static str> {
-    if text.trim().is_empty() { Err("it is empty; is a variable not set?") } else { Ok(text.to_owned()) }
+    if text.trim().is_empty() { Err("the value is empty; is a shell variable not set?") } else { Ok(text.to_owned()) }
 }
 
 fn allowable(text: &str) -> Result<Code, &'static str> {

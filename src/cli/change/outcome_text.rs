@@ -107,6 +107,9 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
         }
         lines.extend(diagnosis.iter().flat_map(|found| found.lines()));
         document.labelled(6, &lines);
+        for note in progress.notes_after_failure.iter().filter(|_| !is_logged(session)) {
+            document.paragraph(Tone::Quiet.of("  · "), Tone::Plain.prose(format!("{}: {note}", step.named(naming))));
+        }
     }
     if !is_logged(session) {
         let results = steps().filter_map(|(step, progress)| Some((final_state(step, progress)?, step.named(naming))));
@@ -117,6 +120,9 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
         }
     }
     add_effects(&mut document, &result.progress.effects, |service| result.plan.name_service(service, naming));
+    if result.outcome.verdict == Verdict::Done {
+        explain_pass(&mut document, &result.progress.effects);
+    }
     if !result.created.is_empty()
         && matches!(result.outcome.verdict, Verdict::Failed | Verdict::Partial | Verdict::Undone)
     {
@@ -141,6 +147,19 @@ pub(super) fn add_effects(
             NewsKind::Bad => Tone::Bad.of("  ✖ "),
         };
         document.paragraph(sign, text);
+    }
+}
+
+/// Says why a change that has succeeded did not fail for the errors that [`add_effects`] has listed.
+pub(super) fn explain_pass(document: &mut Document, effects: &BTreeMap<String, ServiceEffect>) {
+    // A broken service is part of a success only with that option.
+    let reason = |effect: &ServiceEffect| {
+        if effect.is_broken() { Some("`--on-errors report` was given") } else { effect.why_tolerated() }
+    };
+    let reasons = effects.iter().filter_map(|(name, effect)| Some((reason(effect)?, name)));
+    for (reason, names) in grouped_as_met(reasons) {
+        let text = format!("passed despite the errors of {}: {reason}", join_names(&names, NAMED));
+        document.paragraph(Tone::Quiet.of("  · "), Tone::Plain.prose(text));
     }
 }
 

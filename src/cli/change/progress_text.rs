@@ -1,12 +1,13 @@
 //! The progress of a change for people. A log gets a line with its time for each thing that happens. A terminal gets one line that is
 //! drawn again, and keeps only what the outcome will not say.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pinnace_core::change::{
     ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepPhase, StepProgress, WHOLE,
 };
+use pinnace_core::diagnosis::last_words::is_stack_frame;
 use pinnace_core::plan::{Plan, Step, StepState};
 use pinnace_core::swarm::{Comparison, Naming};
 use pinnace_core::text::name_list::join_names;
@@ -21,8 +22,10 @@ use pinnace_core::plan::ObjectStep;
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// The longest silence of a deploy in a log.
+/// After this silence, a deploy's log says what the deploy waits for.
 const SILENCE: Duration = Duration::from_secs(13);
+/// A log repeats a wait only after this time. Some CI systems end a job that has printed nothing for ten minutes.
+const REMINDER: Duration = Duration::from_secs(300);
 const BAR: u64 = 20;
 
 /// Returns whether each event gets a line of its own.
@@ -56,6 +59,7 @@ pub async fn print(
         plan,
         is_verbose: session.is_verbose,
         wait: None,
+        told_waits: BTreeSet::new(),
         has_bar: false,
         last_line: session.cluster.docker.clock().now(),
     };
@@ -86,15 +90,17 @@ pub(super) fn tell(session: &Session, text: &str) {
     }
 }
 
-/// Says again and again what a deploy waits for, until that is over.
+/// Awaits `work`, and says what a deploy waits for if that takes long.
 pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Output = T>) -> impl Future<Output = T> {
     let mut work = Box::pin(work);
     async move {
+        let mut patience = LONG_WAIT;
         loop {
-            match tokio::time::timeout(LONG_WAIT, &mut work).await {
+            match tokio::time::timeout(patience, &mut work).await {
                 Ok(result) => return result,
                 Err(_) => session.out.remark(&format!("waiting for {what}")),
             }
+            patience = REMINDER;
         }
     }
 }
@@ -106,15 +112,18 @@ struct ProgressPrinter<'a> {
     plan: &'a Plan,
     is_verbose: bool,
     wait: Option<Wait>,
+    /// The waits that the log has, by their step. They are forgotten when the step changes its state.
+    told_waits: BTreeSet<(Option<usize>, String)>,
     has_bar: bool,
     last_line: Time,
 }
 
 /// What a step waits for.
 struct Wait {
+    /// `None` if the whole change waits.
+    step: Option<usize>,
     text: String,
     since: Time,
-    is_told: bool,
 }
 
 impl ProgressPrinter<'_> {
@@ -136,15 +145,18 @@ impl ProgressPrinter<'_> {
     fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
         match &event.kind {
             ChangeEventKind::Tasks { unit, wait: Some(wait), .. } => {
-                let text = format!("{}: {}", self.name(*unit), wait.standalone());
-                let known = self.wait.take().filter(|wait| wait.text == text);
-                self.wait = known.or(Some(Wait { text, since: event.at, is_told: false }));
+                let (step, text) = (Some(*unit), wait.standalone());
+                let known = self.wait.take().filter(|wait| wait.step == step && wait.text == text);
+                self.wait = known.or(Some(Wait { step, text, since: event.at }));
             }
             ChangeEventKind::Awaits { text } => {
-                self.wait = (!text.is_empty()).then(|| Wait { text: text.clone(), since: event.at, is_told: true });
+                self.wait = (!text.is_empty()).then(|| Wait { step: None, text: text.clone(), since: event.at });
+            }
+            ChangeEventKind::Unit { unit, .. } => {
+                self.wait = None;
+                self.told_waits.retain(|(step, _)| *step != Some(*unit));
             }
             ChangeEventKind::Tasks { .. }
-            | ChangeEventKind::Unit { .. }
             | ChangeEventKind::Phase { .. }
             | ChangeEventKind::Noted { .. } => {
                 self.wait = None;
@@ -174,7 +186,7 @@ impl ProgressPrinter<'_> {
     /// Returns the lines for an event of the usual course, which the bar and the outcome tell on a terminal.
     fn describe_course(&self, event: &ChangeEventKind, progress: &Progress) -> Vec<Text> {
         let text = match event {
-            ChangeEventKind::Begun { by, .. } => format!("change {}, by {by}", self.plan.change_name()),
+            ChangeEventKind::Begun { by, .. } => format!("change {} started by {by}", self.plan.change_name()),
             ChangeEventKind::Unit { unit, state } => {
                 let (Some(step), Some(progress)) = (self.plan.steps.get(*unit), progress.steps.get(*unit)) else {
                     return Vec::new();
@@ -184,7 +196,8 @@ impl ProgressPrinter<'_> {
                 if is_resource && *state != StepState::Failed && !self.is_verbose {
                     return Vec::new();
                 }
-                if is_said || (*state == StepState::Updating && (step.watches_client() || progress.has_relapsed)) {
+                let only_watches = step.watches_client() || (step.verifies() && !self.is_verbose);
+                if is_said || (*state == StepState::Updating && (only_watches || progress.has_relapsed)) {
                     return Vec::new();
                 }
                 let took = if self.is_verbose { took(progress, Some(step)) } else { String::new() };
@@ -193,7 +206,6 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
                 self.about(*unit, &format!("{} …", phase.label_in(self.plan.steps.get(*unit), *direction)))
             }
-            ChangeEventKind::Awaits { text } if !text.is_empty() => text.clone(),
             ChangeEventKind::Repairs { unit, watch, .. } => self.about(*unit, &RepairWatch::describe(*watch)),
             ChangeEventKind::Failed { unit, why, .. } => {
                 let log = progress.steps.get(*unit).into_iter().flat_map(|step| &step.log).filter(|_| !self.is_verbose);
@@ -201,7 +213,8 @@ impl ProgressPrinter<'_> {
                 return [Tone::Bad.of("✖ ") + self.about(*unit, why)].into_iter().chain(log).collect();
             }
             ChangeEventKind::Quoted { output, .. } => {
-                return output.iter().map(|line| Tone::Quiet.of("log: ") + &line.text).collect();
+                let lines = output.iter().filter(|line| self.is_verbose || !is_stack_frame(&line.text));
+                return lines.map(|line| Tone::Quiet.of("log: ") + &line.text).collect();
             }
             ChangeEventKind::Logged { unit, text } if self.is_verbose => {
                 self.about(*unit, &format!("control plane: {text}"))
@@ -220,56 +233,67 @@ impl ProgressPrinter<'_> {
             // Only the end of a hold comes before the claim, and the plan has shown it.
             ChangeEventKind::Trouble { text } if progress.begun.is_none() => format!("{text} …"),
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
+            // A terminal gets the failure only with the outcome, and these notes must follow the failure.
+            ChangeEventKind::Noted { unit, text }
+                if !self.is_logged && progress.steps.get(*unit)?.notes_after_failure.contains(text) => return None,
             ChangeEventKind::Noted { unit, text } => self.about(*unit, text),
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } => "leaving the change unfinished".to_owned(),
             ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step will start".to_owned(),
-            ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
-            ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
+            ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs } => "keeping the services as they are".to_owned(),
+            ChangeEventKind::Ordered { order } => format!("decision: {}", order.label()),
+            ChangeEventKind::Lost { why } => format!("lost control of the change: {why}"),
             _ => return None,
         })
     }
 
-    /// Prints the reason for a wait once it has lasted.
+    /// Logs the reason for a wait, once. A step's wait is worth a line only if it lasts.
     fn tell_wait(&mut self, now: Time) {
-        let is_due = |wait: &&mut Wait| !wait.is_told && (self.is_verbose || now.since(wait.since) >= LONG_WAIT);
+        let is_due = |wait: &&Wait| wait.step.is_none() || self.is_verbose || now.since(wait.since) >= LONG_WAIT;
         if self.is_logged
-            && let Some(wait) = self.wait.as_mut().filter(is_due)
+            && let Some(wait) = self.wait.as_ref().filter(is_due)
+            && self.told_waits.insert((wait.step, wait.text.clone()))
         {
-            wait.is_told = true;
-            let text = wait.text.clone();
-            self.line(now, Text::from(text));
+            self.line(now, Text::from(self.describe_wait(wait)));
         }
     }
 
-    /// Says what a deploy waits for, where no bar does.
+    fn describe_wait(&self, wait: &Wait) -> String {
+        wait.step.map_or_else(|| wait.text.clone(), |step| self.about(step, &wait.text))
+    }
+
+    /// Logs what a deploy waits for if the log has been silent, and does not say so yet.
     fn break_silence(&mut self, progress: &Progress, now: Time) {
-        if self.plan.deploy.is_none()
-            || self.has_bar
-            || !self.is_logged
-            || progress.ended.is_some()
-            || now.since(self.last_line) < SILENCE
-        {
+        let silence = now.since(self.last_line);
+        if self.plan.deploy.is_none() || self.has_bar || !self.is_logged || progress.ended.is_some() || silence < SILENCE {
             return;
         }
-        let mut waits: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        let mut waits = Vec::new();
         for (at, step) in progress.steps.iter().enumerate().filter(|(_, step)| step.state.is_open()) {
-            let what = match (&step.wait, step.phases.last()) {
+            let text = match (&step.wait, step.phases.last()) {
                 (Some(wait), _) => wait.standalone(),
                 (None, Some((StepPhase::Settle, _))) => "watching for crashes".to_owned(),
                 _ if step.state == StepState::Updating => "still updating".to_owned(),
                 _ => continue,
             };
-            waits.entry(what).or_default().push(self.name(at));
+            waits.push((Some(at), text));
         }
-        let mut lines: Vec<String> =
-            waits.iter().map(|(what, names)| format!("{}: {what}", join_names(names, 4))).collect();
-        let otherwise = if progress.awaited.is_empty() { "waiting for Docker" } else { &progress.awaited };
-        lines.extend(lines.is_empty().then(|| otherwise.to_owned()));
-        for line in &lines {
+        if waits.is_empty() {
+            let text = if progress.awaited.is_empty() { "waiting for Docker" } else { &progress.awaited };
+            waits.push((None, text.to_owned()));
+        }
+
+        let mut lines: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for (step, text) in waits {
+            let is_new = self.told_waits.insert((step, text.clone()));
+            if is_new || silence >= REMINDER {
+                lines.entry(text).or_default().extend(step.map(|step| self.name(step)));
+            }
+        }
+        for (text, names) in lines {
+            let line = if names.is_empty() { text } else { format!("{}: {text}", join_names(&names, 4)) };
             self.line(now, Text::from(line));
         }
-        self.wait.iter_mut().for_each(|wait| wait.is_told = true);
     }
 
     fn draw_bar(&mut self, progress: &Progress, times: (Time, Duration)) {
@@ -289,7 +313,7 @@ impl ProgressPrinter<'_> {
         let phase = open.find_map(|(at, step)| {
             Some(self.about(at, step.phases.last()?.0.label_in(self.plan.steps.get(at), step.direction)))
         });
-        let doing = self.wait.as_ref().map(|wait| wait.text.clone()).or(phase).unwrap_or_default();
+        let doing = self.wait.as_ref().map(|wait| self.describe_wait(wait)).or(phase).unwrap_or_default();
         self.out.redraw(&(Text::from("  ") + state + "  " + Tone::Quiet.of(doing)));
         self.has_bar = true;
     }

@@ -78,7 +78,9 @@ pub(super) fn open_warnings(plan: &Plan, given: &[Acknowledgement]) -> usize {
 /// A finding about the drain of a node belongs to that node's step, and has the services as its subject.
 fn subjects<'a>(plan: &Plan, finding: &'a Finding) -> Vec<&'a str> {
     if finding.services.is_empty() || plan.steps.iter().any(|step| step.node().is_some()) {
-        return finding.subject.split(", ").collect();
+        // A database member has its role in parentheses: `pg-a (db node n1, primary), web`.
+        let outside = finding.subject.split(')').filter_map(|part| part.split(" (").next());
+        return outside.flat_map(|names| names.split(", ")).filter(|name| !name.is_empty() || finding.subject.is_empty()).collect();
     }
     finding.services.iter().map(String::as_str).collect()
 }
@@ -94,6 +96,13 @@ mod tests {
     use crate::plan::PlanKind;
     use crate::swarm::{GroupKey, GroupKind};
     use crate::time::Time;
+
+    #[test]
+    fn the_role_of_a_database_member_is_no_part_of_its_name() {
+        let plan = Plan::empty(GroupKey::nodes(), PlanKind::Pin, Time(0));
+        let finding = Finding::new(Severity::Warning, Code::TaskLost, "pg-a (db node n1, primary), web", "");
+        assert_eq!(subjects(&plan, &finding), ["pg-a", "web"]);
+    }
 
     #[test]
     fn a_warning_is_accepted_only_for_all_of_its_services() {

@@ -77,6 +77,15 @@ impl ServiceEffect {
         }
     }
 
+    /// Says why the error that [`Self::describe_harm`] reports does not fail the change. `None` if there is no such error.
+    pub fn why_tolerated(&self) -> Option<&'static str> {
+        match &self.harm {
+            Some(Harm::Refusals { serves_others: true, .. }) => Some("the service still answers on other paths"),
+            None if self.new_error.is_some() => Some("there is too little evidence that the change caused the error"),
+            _ => None,
+        }
+    }
+
     /// Lists everything that there is to say. Each text continues the name of the service.
     pub fn news(&self) -> Vec<(NewsKind, String)> {
         let harm_kind = if self.is_broken() { NewsKind::Bad } else { NewsKind::Doubtful };

@@ -470,7 +470,12 @@ impl Progress {
                 step.log.drain(..step.log.len().saturating_sub(LOG_LINES - 1));
                 step.log.push(text.clone());
             }
-            ChangeEventKind::Noted { text, .. } if !step.notes.contains(text) => step.notes.push(text.clone()),
+            ChangeEventKind::Noted { text, .. } if !step.notes.contains(text) => {
+                step.notes.push(text.clone());
+                if step.failure.is_some() {
+                    step.notes_after_failure.push(text.clone());
+                }
+            }
             _ => {}
         }
     }

@@ -255,7 +255,7 @@ pub fn apart(one: &str, other: &str) -> (String, String) {
     }
     let with_digest = |image: &ImageRef| match &image.digest {
         Some(digest) => format!("{}@{}", image.short(false), digest.short()),
-        None => format!("{} (tag only)", image.short(false)),
+        None => format!("{} (no digest)", image.short(false)),
     };
     (with_digest(&left), with_digest(&right))
 }

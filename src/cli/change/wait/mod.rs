@@ -25,7 +25,7 @@ use pinnace_engine::change_watch::ChangeWatcher;
 
 use self::rows::{Row, WaitEnd, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
-use super::outcome_text::add_effects;
+use super::outcome_text::{add_effects, explain_pass};
 use super::planning::{self, PlanWithInput};
 use super::result::ON_ERRORS;
 use super::{apply, progress_text};
@@ -112,9 +112,12 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         return Ok(ended.verdict.into());
     }
     list_passed(&session, outcome, &waiting.rows, &verified);
-    waiting.print_effects(effects);
-    let shown = if changed.is_empty() { waiting.rows.keys().cloned().collect() } else { changed };
-    let running = session.world().await.ok().and_then(|world| running_services(&world, &shown, session.out.naming()));
+    waiting.print_effects(effects, outcome == WaitEnd::Done);
+    let shown = if changed.is_empty() && outcome != WaitEnd::Done { waiting.rows.keys().cloned().collect() } else { changed };
+    let images = session.world().await.ok().and_then(|world| running_services(&world, &shown, session.out.naming()));
+    // Alone, the images of the changed services would read as if the others had not been checked.
+    let summary = (outcome == WaitEnd::Done && waiting.rows.len() > shown.len()).then(|| waiting.describe_all_working());
+    let running = [summary, images].into_iter().flatten().reduce(|summary, images| format!("{summary}; {images}"));
     let took = Some(clock.now().since(began));
     Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }.print(&session.out);
     let of_site = verified.iter().find_map(verify::Verified::problem).map(|problem| &problem.hint);
@@ -135,7 +138,7 @@ impl<'a> Waiting<'a> {
         let rows: BTreeMap<ServiceId, Row> =
             world.members(&group).filter(|service| scope.holds(service)).map(row).collect();
         if rows.is_empty() {
-            return Err(usage(format!("{group} has no service to wait for"), "deploy it first"));
+            return Err(usage(format!("{group} has no service to wait for"), "deploy the stack first"));
         }
         releases::report_loss(session, &world, Some(&group)).await;
         read_timelines(session, &mut world, &rows).await?;
@@ -220,7 +223,7 @@ impl<'a> Waiting<'a> {
         let ids: Vec<ServiceId> = self.rows.keys().cloned().collect();
         match record_what_worked(session, &mut self.world, &self.group, &ids, self.args).await {
             Ok(names) => report.recorded = names,
-            Err(failure) => session.out.warn(&format!("it is not recorded: {}", failure.message), &failure.hint),
+            Err(failure) => session.out.warn(&format!("the deploy was not recorded in the history: {}", failure.message), &failure.hint),
         }
         kept.filter(|kept| kept.is_new).map(|kept| kept.number)
     }
@@ -259,10 +262,21 @@ impl<'a> Waiting<'a> {
         own.chain(suspects.map(|service| service.name.clone())).collect()
     }
 
-    fn print_effects(&self, mut effects: BTreeMap<String, ServiceEffect>) {
+    fn describe_all_working(&self) -> String {
+        match Vec::from_iter(self.rows.values())[..] {
+            [only] => format!("{} works", only.name),
+            [_, _] => "both services work".to_owned(),
+            _ => format!("all {} services work", self.rows.len()),
+        }
+    }
+
+    fn print_effects(&self, mut effects: BTreeMap<String, ServiceEffect>, has_passed: bool) {
         let mut document = Document::default();
         effects.retain(|name, _| !self.rows.values().any(|row| row.name == *name && row.tells_error));
         add_effects(&mut document, &effects, str::to_owned);
+        if has_passed {
+            explain_pass(&mut document, &effects);
+        }
         self.session.out.print(&document);
     }
 }
@@ -307,7 +321,7 @@ fn conclude(
         WaitEnd::TooEarly => Outcome::too_early(target),
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
         WaitEnd::Erring => {
-            let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes it";
+            let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes the deploy";
             let effect = effects.get(first).cloned().unwrap_or_default();
             let next = vec![effect.instead_of_undo(first).unwrap_or(undo), ON_ERRORS.into()];
             Outcome { next, ..Outcome::broke("deploy", first, &effect) }

@@ -125,7 +125,7 @@ pub(super) async fn judge(
                 *probed = Probed::Wrong { answer, rounds, since };
                 let is_final = answer.is_final(rounds, now.since(since), Some(settings.stuck()));
                 return if is_final {
-                    (WaitEnd::Failed, format!("it fails its probe {probe}: {answer}"))
+                    (WaitEnd::Failed, format!("the probe {probe} fails: {answer}"))
                 } else {
                     (WaitEnd::Open, format!("probe {probe}: {answer}"))
                 };
@@ -134,10 +134,10 @@ pub(super) async fn judge(
     }
     match standing {
         Standing::Waits(wait) => (WaitEnd::Open, wait.standalone()),
-        Standing::Settles(settle) => (WaitEnd::Open, format!("watching its tasks for {}", span(settle))),
+        Standing::Settles(settle) => (WaitEnd::Open, format!("watching the tasks for {}", span(settle))),
         Standing::Failed(why) => (WaitEnd::Failed, why),
         Standing::Paused(why) => {
-            (WaitEnd::Failed, format!("{why}; {} continues it", Command::FinishUpdate(name.to_owned())))
+            (WaitEnd::Failed, format!("{why}; {} continues the update", Command::FinishUpdate(name.to_owned())))
         }
         Standing::TooEarly(why) => (WaitEnd::TooEarly, why),
         Standing::Repeated(surplus) => {

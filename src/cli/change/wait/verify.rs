@@ -1,5 +1,6 @@
 //! `wait --verify`: asks the sites once the services work.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -69,9 +70,9 @@ pub(super) async fn run(
             services.iter().map(|service| service.id.clone()).collect(),
             relabelled,
         );
-        let mut told = String::new();
+        let mut told = BTreeSet::new();
         let end = loop {
-            let text = match check.look(docker, stuck, Some(deadline)).await {
+            let (text, is_confirming) = match check.look(docker, stuck, Some(deadline)).await {
                 SiteStanding::Passed(text) => break SiteEnd::Passed(text),
                 SiteStanding::Unverified(text) => break SiteEnd::Unverified(text),
                 SiteStanding::Failed(problem) => break SiteEnd::Failed(problem),
@@ -81,12 +82,14 @@ pub(super) async fn run(
                         "wait with a longer `--timeout`",
                     ));
                 }
-                SiteStanding::Confirms(text) | SiteStanding::Waits(text) => format!("{name}: {text}"),
+                SiteStanding::Confirms(text) => (format!("{name}: {text}"), true),
+                SiteStanding::Waits(text) => (format!("{name}: {text}"), false),
             };
-            if !is_quiet && text != told {
+            // A log gets only what holds the wait up, and gets that once. A terminal redraws one line.
+            let is_news = !progress_text::is_logged(session) || (!is_confirming && told.insert(text.clone()));
+            if !is_quiet && is_news {
                 progress_text::tell(session, &text);
             }
-            told = text;
             tokio::time::sleep(SiteCheck::PAUSE).await;
         };
         Verified { name, end }

@@ -220,7 +220,7 @@ fn start(text: &str) -> &str {
 fn unwrapped(fields: &Fields) -> Option<String> {
     // Of a whole stack trace, the line that is no frame.
     fn told(text: &str) -> Option<&str> {
-        text.lines().map(start).find(|line| !line.starts_with([' ', '\t']) && !matches(|all| &all.frame, line))
+        text.lines().map(start).find(|line| !is_stack_frame(line))
     }
     let mut parts: Vec<&str> = fields.message().into_iter().chain(fields.error()).filter_map(told).collect();
     parts.dedup();
@@ -291,6 +291,11 @@ impl LineReader {
         message.is_exception |= std::mem::take(&mut self.awaits_exception) && !message.has_header();
         Piece::Message(message)
     }
+}
+
+/// True for a line of a stack trace other than the error itself.
+pub fn is_stack_frame(line: &str) -> bool {
+    line.starts_with([' ', '\t']) || matches(|all| &all.frame, start(line))
 }
 
 /// Reads lines. A frame, a usage text and a line without words give `None`, and so does a piece of a value that is printed over

@@ -24,7 +24,7 @@ use crate::text::mask::Mask;
 use crate::text::sanitize::without_middle;
 
 pub use counter::LogCounter;
-pub use line::{is_error, json_message, timestamp_length};
+pub use line::{is_error, is_stack_frame, json_message, timestamp_length};
 pub use patroni::PatroniLog;
 
 /// The most bytes that are kept of a line; its middle goes.

@@ -83,9 +83,9 @@ impl StackInput {
         Ok(all)
     }
 
-    /// Says why the image of a service is not what its line seems to say.
-    pub fn image_mistake(&self) -> Option<&str> {
-        self.dropped.image_mistake()
+    /// Returns the paths of the stack files, as they were typed.
+    pub fn paths(&self) -> Vec<String> {
+        self.files.iter().map(|(file, _)| name_of(file)).collect()
     }
 
     /// Returns the path of a `.env` that has a variable of this message.

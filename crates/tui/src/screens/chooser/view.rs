@@ -174,7 +174,7 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                     (StyleRole::Ok, format!("● {}{until}", revision.describe_outcome()))
                 }
                 (false, false) if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
-                (false, false) if target.is_some() => said(StyleRole::Text, "? unknown, rollback target"),
+                (false, false) if target.is_some() => said(StyleRole::Text, "? previous, rollback target"),
                 (false, false) => (StyleRole::Dim, format!("? {}", revision.describe_outcome())),
             }]
         }
