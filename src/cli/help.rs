@@ -59,13 +59,18 @@ fn grouped(command: Command, columns: Option<usize>) -> Command {
     let all = PURPOSES.iter().flat_map(|(_, names)| *names).copied();
     let others: Vec<&str> = all.filter(|name| !COMMON_VERBS.contains(name)).collect();
     let others = hanging(&others.join(", "), 2, Some(columns.unwrap_or(WIDEST)));
-    let short = format!("{}\n\n{heading}Other commands:{heading:#}\n  {others}", opening(|name| COMMON_VERBS.contains(&name)));
+    let short =
+        format!("{}\n\n{heading}Other commands:{heading:#}\n  {others}", opening(|name| COMMON_VERBS.contains(&name)));
     let long = opening(|_| true);
     command
-        .help_template(format!("{{about-with-newline}}\n{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}"))
+        .help_template(format!(
+            "{{about-with-newline}}\n{{before-help}}{heading}Options:{heading:#}\n{{options}}{{after-help}}"
+        ))
         .before_help(short)
         .before_long_help(long)
-        .after_help("`pinnace COMMAND --help` explains a command. `pinnace help` lists all commands, options and exit codes.")
+        .after_help(
+            "`pinnace COMMAND --help` explains a command. `pinnace help` lists all commands, options and exit codes.",
+        )
 }
 
 /// Lays out the help of a command and of all its subcommands. `path` has the words that lead to the command, such as ` node drain`.
@@ -179,7 +184,7 @@ Examples:
 pub(super) const LOGS: &str = "\
 Examples:
   pinnace logs shop_api                           the last lines of each task
-  pinnace logs shop_api --since 5m --grep error   recent lines with "error"
+  pinnace logs shop_api --since 5m --grep error   recent lines that match
   pinnace logs shop --since 03:10 --follow        a whole stack, until ctrl-c
   pinnace logs shop_api.2 --json                  only the tasks of slot 2";
 pub(super) const PINS: &str = "\

@@ -156,9 +156,7 @@ impl ProgressPrinter<'_> {
                 self.wait = None;
                 self.told_waits.retain(|(step, _)| *step != Some(*unit));
             }
-            ChangeEventKind::Tasks { .. }
-            | ChangeEventKind::Phase { .. }
-            | ChangeEventKind::Noted { .. } => {
+            ChangeEventKind::Tasks { .. } | ChangeEventKind::Phase { .. } | ChangeEventKind::Noted { .. } => {
                 self.wait = None;
             }
             _ => {}
@@ -235,12 +233,17 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
             // A terminal gets the failure only with the outcome, and these notes must follow the failure.
             ChangeEventKind::Noted { unit, text }
-                if !self.is_logged && progress.steps.get(*unit)?.notes_after_failure.contains(text) => return None,
+                if !self.is_logged && progress.steps.get(*unit)?.notes_after_failure.contains(text) =>
+            {
+                return None;
+            }
             ChangeEventKind::Noted { unit, text } => self.about(*unit, text),
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
             ChangeEventKind::Ordered { order: OperatorCommand::Detach } => "leaving the change unfinished".to_owned(),
             ChangeEventKind::Ordered { order: OperatorCommand::Stop } => "no further step will start".to_owned(),
-            ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs } => "keeping the services as they are".to_owned(),
+            ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs } => {
+                "keeping the services as they are".to_owned()
+            }
             ChangeEventKind::Ordered { order } => format!("decision: {}", order.label()),
             ChangeEventKind::Lost { why } => format!("lost control of the change: {why}"),
             _ => return None,
@@ -265,7 +268,12 @@ impl ProgressPrinter<'_> {
     /// Logs what a deploy waits for if the log has been silent, and does not say so yet.
     fn break_silence(&mut self, progress: &Progress, now: Time) {
         let silence = now.since(self.last_line);
-        if self.plan.deploy.is_none() || self.has_bar || !self.is_logged || progress.ended.is_some() || silence < SILENCE {
+        if self.plan.deploy.is_none()
+            || self.has_bar
+            || !self.is_logged
+            || progress.ended.is_some()
+            || silence < SILENCE
+        {
             return;
         }
         let mut waits = Vec::new();

@@ -80,7 +80,10 @@ fn subjects<'a>(plan: &Plan, finding: &'a Finding) -> Vec<&'a str> {
     if finding.services.is_empty() || plan.steps.iter().any(|step| step.node().is_some()) {
         // A database member has its role in parentheses: `pg-a (db node n1, primary), web`.
         let outside = finding.subject.split(')').filter_map(|part| part.split(" (").next());
-        return outside.flat_map(|names| names.split(", ")).filter(|name| !name.is_empty() || finding.subject.is_empty()).collect();
+        return outside
+            .flat_map(|names| names.split(", "))
+            .filter(|name| !name.is_empty() || finding.subject.is_empty())
+            .collect();
     }
     finding.services.iter().map(String::as_str).collect()
 }

@@ -46,6 +46,8 @@ pub struct StepProgress {
     pub repeats: bool,
     /// Further notes for display, without duplicates.
     pub notes: Vec<Hint>,
+    /// Those of the `notes` that came after the step had failed, such as the proof that its rollback works.
+    pub notes_after_failure: Vec<Hint>,
     /// The last lines in the log of the control plane's task.
     pub log: Vec<String>,
     pub hold: HoldState,

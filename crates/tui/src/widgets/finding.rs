@@ -40,7 +40,8 @@ pub(crate) fn statement(finding: &Finding) -> String {
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
     // A name such as `data` or `service` is also a word of many messages, so only the start of the message counts for it.
     let is_word = subject.chars().all(char::is_alphabetic);
-    let is_named = if is_word { message.split([' ', ':', '\'']).next() == Some(&subject) } else { message.contains(&subject) };
+    let is_named =
+        if is_word { message.split([' ', ':', '\'']).next() == Some(&subject) } else { message.contains(&subject) };
     let text = if subject.is_empty() || is_named { message } else { format!("{subject}: {message}") };
     // A name keeps its case, also if it is a word such as `a`.
     match text.strip_prefix(&subject).filter(|rest| !subject.is_empty() && rest.starts_with([' ', ':'])) {

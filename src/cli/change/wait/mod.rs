@@ -113,10 +113,12 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     }
     list_passed(&session, outcome, &waiting.rows, &verified);
     waiting.print_effects(effects, outcome == WaitEnd::Done);
-    let shown = if changed.is_empty() && outcome != WaitEnd::Done { waiting.rows.keys().cloned().collect() } else { changed };
+    let shown =
+        if changed.is_empty() && outcome != WaitEnd::Done { waiting.rows.keys().cloned().collect() } else { changed };
     let images = session.world().await.ok().and_then(|world| running_services(&world, &shown, session.out.naming()));
     // Alone, the images of the changed services would read as if the others had not been checked.
-    let summary = (outcome == WaitEnd::Done && waiting.rows.len() > shown.len()).then(|| waiting.describe_all_working());
+    let summary =
+        (outcome == WaitEnd::Done && waiting.rows.len() > shown.len()).then(|| waiting.describe_all_working());
     let running = [summary, images].into_iter().flatten().reduce(|summary, images| format!("{summary}; {images}"));
     let took = Some(clock.now().since(began));
     Ending { outcome: &ended, subject: &args.target, took, release, running: running.as_deref() }.print(&session.out);
@@ -223,7 +225,9 @@ impl<'a> Waiting<'a> {
         let ids: Vec<ServiceId> = self.rows.keys().cloned().collect();
         match record_what_worked(session, &mut self.world, &self.group, &ids, self.args).await {
             Ok(names) => report.recorded = names,
-            Err(failure) => session.out.warn(&format!("the deploy was not recorded in the history: {}", failure.message), &failure.hint),
+            Err(failure) => session
+                .out
+                .warn(&format!("the deploy was not recorded in the history: {}", failure.message), &failure.hint),
         }
         kept.filter(|kept| kept.is_new).map(|kept| kept.number)
     }

@@ -167,7 +167,9 @@ impl NewTasks<'_> {
         }
 
         let lesser = log.errors.first().filter(|error| error.goes_on() && self.is_new(error)).and_then(describe_lesser);
-        effect.warnings.extend(lesser.map(|lesser| format!("the new tasks log {lesser}; that does not count as a failure")));
+        effect
+            .warnings
+            .extend(lesser.map(|lesser| format!("the new tasks log {lesser}; that does not count as a failure")));
         let stopped =
             stopped_work(look.world, look.service).filter(|_| !matches!(effect.harm, Some(Harm::Refusals { .. })));
         effect.warnings.extend(stopped.map(|stopped| format!("the service {}", describe_stopped(stopped))));
