@@ -68,7 +68,7 @@ def play(month):
     expect("a migration that fails", release("1.2", 3, sql="alter table orders add total int not null"), 1, "1.1", 2, "contains null values")
     expect("its retry", month.start("1.2"), 1, "1.1", 2, "runs again")
     expect("its fix", release("1.3", 3), 0, "1.3", 3)
-    expect("an API that cannot start", release("1.4", 4, fault="import"), 1, "1.3", 4, "that migration stays")
+    expect("an API that cannot start", release("1.4", 4, fault="import"), 1, "1.3", 4, "has completed, and its effects are not rolled back")
     expect("its fix", release("1.5", 4), 0, "1.5", 4)
     expect("a worker that crashes", release("1.6", 4, fault="late"), 1, "1.5", 4, "KeyError")
     expect("a migration", release("1.7", 5), 0, "1.7", 5)
@@ -83,7 +83,7 @@ def play(month):
     next(line for line in cancelled.stdout if "stopping" in line)
     cancelled.kill()
     cancelled.wait()
-    expect("the commit after a cancelled pipeline", release("2.1", 7), 0, "2.1", 7, "takes over")
+    expect("the commit after a cancelled pipeline", release("2.1", 7), 0, "2.1", 7, "continues from the state it left")
     assert "shop:2.0 Complete" in docker("service", "ps", f"{STACK}_migrate", "--format", "{{.Image}} {{.CurrentState}}")
 
     builds.app("2.3", 9)

@@ -186,7 +186,7 @@ def prune(home: pathlib.Path, builds: dict[str, str]) -> None:
     for node in (1, 2, 3):
         docker("container", "prune", "-f", node=node)
 
-    assert "node-2, node-3 not reached" in run(home, str(PINNACE), "prune", "--dry-run")
+    assert "cannot reach node-2, node-3:" in run(home, str(PINNACE), "prune", "--dry-run")
     with open(home / ".config/pinnace/config.toml", "a") as config:
         config.write(f'node_host = "unix://{LAB}/{{hostname}}/docker.sock"\n')
     run(home, str(PINNACE), "prune")
