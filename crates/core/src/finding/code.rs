@@ -48,7 +48,7 @@ codes! {
     // The pin document.
     PinSyntax = "pin-syntax", "error":
         "The pin document has a TOML syntax error at this position. pinnace still reads the rest of the document.";
-        "a key without a value: `=` is missing";
+        "a key has no value: `=` is missing";
         "Fix the line.";
         "TOML 1.0, toml.io";
     PinUnknown = "pin-unknown", "error if a pin or a setting could be lost as a result; otherwise warning or info":
@@ -64,7 +64,7 @@ codes! {
         "pinnace's pin document";
     ReferenceSyntax = "reference-syntax", "error":
         "The image reference is malformed. The finding shows where the mistake is.";
-        "a repository name is lower case";
+        "a repository name must be lower case";
         "Use the form `[registry[:port]/]repository[:tag][@sha256:…]`.";
         "distribution/reference, the grammar the Docker Engine uses";
     NoTag = "no-tag", "error":
@@ -83,7 +83,7 @@ codes! {
     Broken = "image-broken", "error; warning for a rollback if some nodes can pull the image":
         "The registry lists the image, but part of the image is missing, such as the manifest for one platform. Tasks \
          cannot start on a node that needs that part and has no cached copy.";
-        "image \"ghcr.io/acme/api:2.9\" cannot be pulled: ghcr.io lists it, but its manifest for linux/amd64 is \
+        "image \"ghcr.io/acme/api:2.9\" cannot be pulled: ghcr.io lists the image, but the manifest for linux/amd64 is \
          missing";
         "Push the image again, or choose another one. Make sure that the registry's cleanup does not delete the \
          untagged manifests of multi-platform images.";
@@ -96,7 +96,8 @@ codes! {
     NoCredentials = "no-credentials", "error; warning if the image has already run in the service":
         "The registry requires credentials, and pinnace has none. Services store their own registry credentials, so \
          the nodes may still be able to pull.";
-        "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io requires a login, and pinnace has none";
+        "image \"ghcr.io/acme/api:2.8\" could not be verified: ghcr.io requires a login, and pinnace has no \
+         credentials for it";
         "Run `docker login` as the user that runs pinnace, or log in from the console.";
         "OCI distribution-spec, authentication";
     Unreachable = "registry-unreachable", "error":
@@ -169,7 +170,7 @@ codes! {
         "the upgrade notes of each product, such as PostgreSQL's \"Upgrading a PostgreSQL Cluster\"";
     OneWayUpdate = "one-way-update", "warning":
         "The update cannot be rolled back. Once the newer server has started, the older version refuses the data.";
-        "Elasticsearch 8.17.0 refuses the data once 8.17.4 has started";
+        "Elasticsearch 8.17.0 cannot read the data once 8.17.4 has started";
         "Make a backup first. If the service's failure action is `rollback`, change it to `pause`, both in the service \
          and in the stack file.";
         "pinnace's databases";
@@ -231,7 +232,7 @@ codes! {
     FloatingTag = "floating-tag", "warning":
         "The pin uses a tag without a digest. Each node runs whichever build the tag points to when that node pulls, \
          so nodes may run different builds.";
-        "`16` names a major version only, and the pin does not lock it to a digest";
+        "`16` has only a major version, and the pin does not lock it to a digest";
         "Remove `floating = true` to pin the digest.";
         "Docker's documentation of `docker service update --image`";
     TagDigest = "tag-digest-disagree", "warning; info if the tag is expected to change, such as `latest`, or if the \
@@ -255,7 +256,7 @@ codes! {
     BuildUnknown = "build-unknown", "warning; info if pinnace keeps the build that one of the tasks runs":
         "The service's image has no digest, so a restart may start a different build. Only the node that runs a task \
          knows which build that task uses.";
-        "the build that runs is not known; `latest` names @1f2e3d4c now, which may be another";
+        "the running build is unknown; `latest` now points to @1f2e3d4c, which may be a different one";
         "Connect to a manager that runs one of the service's tasks, or pin the build that you want. To use the tag's \
          current build, add `--newest`.";
         "observed on Docker Engine 20.10: each node resolves a bare tag on its own";
@@ -352,7 +353,7 @@ codes! {
     NoBackup = "no-backup", "info":
         "The service has a `pinnace.backup` label, but is updated without a backup. This happens if the service is \
          failing, if it has no running task, or if you passed `--allow no-backup`.";
-        "the `pinnace.backup` command does not run: the service is failing";
+        "the `pinnace.backup` command is skipped: the service is failing";
         "If the update may change the data, make a backup yourself first.";
         "the service's labels and tasks";
     OtherUpdater = "other-updater", "info":
@@ -363,7 +364,7 @@ codes! {
         "the documentation of Shepherd and of Gantry";
     NotScalable = "not-scalable", "error":
         "The service cannot be scaled, because global services and jobs have no replica count.";
-        "it runs one task on each of its nodes: it has no replica count";
+        "a global service runs one task per node, and has no replica count";
         "Change the service's placement constraints, or the availability of nodes.";
         "Docker Engine API: only a replicated service has `Replicas`";
     DatabaseReplicas = "database-replicas", "error":
@@ -411,7 +412,7 @@ codes! {
     Drifted = "drifted", "info":
         "The service does not run its pinned image, because another tool or Docker itself changed the image. A plan \
          that accepts drift also uses this finding for anything that was rolled back and has since returned.";
-        "pinned to 17.9-spock5.0.6-standard-2, but runs my-custom-image: changed by another tool, maybe the pgEdge \
+        "pinned to 17.9-spock5.0.6-standard-2, but runs my-custom-image: changed by another tool, possibly the pgEdge \
          control plane";
         "Restore the pinned image with `--drift`, or pin the running image with `--drift=accept`. pinnace does neither \
          automatically.";
@@ -420,14 +421,14 @@ codes! {
     // The plan.
     NothingToDo = "nothing-to-do", "info":
         "The plan changes nothing.";
-        "nothing to do: no pin differs from the pins in force";
+        "nothing to do: the pins are unchanged";
         "Edit the pins first.";
         "pinnace's plans";
     NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec anyway; error if you specify a \
          target, or if Docker no longer has the revision that worked":
         "pinnace found nothing to roll back to. Either no earlier image is known to have run well in the service, or \
          every revision that Docker still has failed.";
-        "nothing to do: no earlier image is known to have run well in shop_api";
+        "nothing to do: no earlier image of shop_api is known to have worked";
         "Choose one of the service's earlier images with `--to`, or pin the image that the service should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
     OtherEdit = "other-edit", "warning; info if the edit was made after the deploy of the image that is rolled back":
@@ -449,19 +450,20 @@ codes! {
     NewCombination = "new-combination", "warning":
         "You chose to restore only some parts of an earlier revision, and the service is not known to have run with \
          that combination.";
-        "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
+        "this combination of settings is not known to have run, and Docker may discard the earlier revision";
         "Restore all parts with `--with all`, or make sure that the combination works.";
         "Docker's tasks";
     DatabaseMounts = "database-mounts", "warning":
         "The change gives a database a different mount, or a different data directory through a setting such as \
          `PGDATA`. The server may then start with older data, or with an empty directory.";
-        "it is a database, and this restores the mount /data (pg_new → pg_old): it may start on other data";
+        "the rollback restores the mount /data (pg_new → pg_old) of this database, which may then start on different \
+         data";
         "Check where the newest data is. In a rollback, add `--without mounts` to keep the current mounts.";
         "pinnace's rollbacks";
     SameDeploy = "same-deploy", "info":
         "Healthy services in the stack were probably deployed together with the failing ones: in the same change, or \
          within two minutes. The plan does not roll back the healthy services unless you add them.";
-        "likely the same deploy also changed api, web; they run, and stay";
+        "the same deploy likely also changed api, web, which this plan does not roll back";
         "If the services need matching versions, add `--whole-deploy`. In the console, press the key that the plan \
          shows.";
         "the times of Docker's last updates";
@@ -475,18 +477,19 @@ codes! {
     LikelyCause = "likely-cause", "warning; info if the service is failing too, or if you named it in the command":
         "The rollback includes this service because other services that depend on it started to fail after its last \
          deploy.";
-        "it looks healthy, but its last deploy likely breaks shop_api, shop_worker";
+        "the service looks healthy, but its last deploy likely breaks shop_api, shop_worker";
         "Check the evidence with `pinnace why`, then acknowledge the warning.";
         "the diagnosis";
     OtherCause = "other-cause", "warning; info if the service is running and only logs errors":
         "Rolling back this service will probably not help. The problem did not start with the service's last deploy, \
          or another service or a node is the more likely cause.";
-        "its own rollback will likely not help; likely cause: shop_redis was scaled to 0";
+        "rolling back this service is unlikely to help; likely cause: shop_redis was scaled to 0";
         "Fix the cause that the finding describes first.";
         "the diagnosis";
     MayNotHelp = "may-not-help", "info":
         "There is evidence that the service's last deploy did not cause the problem, so the rollback may not help.";
-        "the rollback may not help: the first known failure came 5 min after its last deploy, too late to blame that";
+        "the rollback may not help: the first known failure came 5 min after the last deploy, so the two may be \
+         unrelated";
         "Run `pinnace why SERVICE` first.";
         "the diagnosis";
     AlreadyFailing = "already-failing", "info":
@@ -499,7 +502,8 @@ codes! {
     LeftoverHold = "leftover-hold", "info; warning if the delay is stalling a rollout":
         "To hold a canary, pinnace gives the service an endless update delay. The service still has that delay, \
          although no change is holding a canary. The plan removes the delay.";
-        "its update policy has the endless delay of an earlier hold; it gets the policy from before that hold";
+        "an earlier canary left an endless delay in the update policy; the service gets the policy from before that \
+         canary";
         "Any waiting tasks get the image in the service's current spec. To give them another image, use `--to`.";
         "the service's spec, and the journal";
     FailedHere = "failed-here", "warning":
@@ -515,26 +519,26 @@ codes! {
     NotKnownToRun = "not-known-to-run", "warning":
         "The service had the rollback's target image before, but there is no proof that the image worked. No pinnace \
          change or console saw it running, and no task ran long enough.";
-        "1.6 is not known to have run well here";
+        "1.6 is not known to have worked here";
         "Use `--to` to choose an image that is known to have worked, or check this image in the history and the logs.";
         "observed on Docker Engine 28.5.2: a task that was replaced before it started looks like one that ran and was \
          stopped";
     NoEarlierImage = "no-earlier-image", "warning":
         "There is no image to roll back: a healthy service has no earlier image, or the stack's latest deploy changed \
          no image. The rollback would undo that deploy's changes to environment variables, ports or labels instead.";
-        "the last deploy changed no image, so this undoes its other edits";
+        "the last deploy did not change the image, so this rollback undoes its other changes";
         "Confirm with `--last-deploy`, or select the parts to restore with `--with`.";
         "Docker's previous spec";
     NewerEdit = "newer-edit", "info":
         "The rollback restores the previous image, but keeps ports or labels that were changed later.";
-        "a newer edit stays, and Docker can no longer undo it after this rollback: labels (proxy.port)";
+        "a newer change is kept, and Docker can no longer undo it after this rollback: labels (proxy.port)";
         "To undo the deploy that changed the ports or labels instead, add `--last-deploy`.";
         "Docker keeps one previous spec";
     SkipsDeploy = "skips-deploy", "warning; info if a release or a failed deploy is skipped, or if you specify the \
          change to undo":
         "The rollback skips a more recent deploy that may have worked. That deploy can be the previous spec, an image \
          that ran, or a rollout that Docker completed.";
-        "this goes back past 1.1, which may have worked";
+        "the rollback skips 1.1, which may have worked";
         "Choose the skipped deploy with `--to`, or acknowledge the older target. Run `pinnace wait` after you deploy \
          with other tools, so that pinnace records those deploys.";
         "Docker's events and previous spec, and pinnace's history";
@@ -547,19 +551,19 @@ codes! {
     OnlyInJournal = "only-in-journal", "warning":
         "The journal is the only evidence that the service ever had the rollback's target image. Anyone who can create \
          configs in the swarm can write journal entries.";
-        "only the journal says that r.io/web:1.6 was here: change shop#3 by root";
+        "the only evidence that r.io/web:1.6 ran here is a journal entry: change shop#3 by root";
         "Check the image with `pinnace inspect`, and check who made the change with `pinnace history`.";
         "pinnace's journal: Docker keeps few old tasks, and this machine's log only what was done or seen from here";
     OtherRepository = "other-repository", "warning":
         "The rollback's target image comes from a different repository than the current image.";
-        "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change shop#3 \
-         by root)";
+        "rolls back to a different repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change \
+         shop#3 by root)";
         "Check that you trust the repository. `pinnace inspect` shows the image's details.";
         "pinnace's rollbacks: another repository may be anybody's";
     RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
         "The plan restarts several members of a database cluster in turn, but pinnace cannot tell which member is the \
          primary, or whether a replica has caught up.";
-        "the primary instance is not known";
+        "pinnace does not know which instance is the primary";
         "Put the primary last with `--order`, and pause after each step with `--step`. Alternatively, label the \
          primary `pinnace.role=primary` and the others `pinnace.role=replica`. If you add the label `pinnace.ready`, \
          pinnace checks each member for you.";
@@ -568,22 +572,22 @@ codes! {
         "Describes how pinnace restarts the members of a Patroni cluster, or of a cluster with the labels \
          `pinnace.ready` and `pinnace.step-down`. pinnace checks the members again before each step, so the order may \
          change.";
-        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. \
-         Patroni is asked by exec or a helper service";
+        "each member must catch up before the next restarts (the primary last), or it is rolled back and the update \
+         stops";
         "No action is needed. Use `--stuck` to set how long each member may take.";
         "CloudNativePG's rolling update";
     ClusterNotWhole = "cluster-not-whole", "error, which `--allow` overrides; info if only the member's \
          `pinnace.ready` command can decide":
         "The database cluster is already degraded: a Patroni cluster has no primary, a replica is not streaming, or a \
          member with the label `pinnace.ready` is down. Stopping a healthy member would make this worse.";
-        "the cluster is not whole (pg-3: replica, does not stream, lag 6.5 MB)";
+        "the cluster is degraded (pg-3: replica, not streaming, lag 6.5 MB)";
         "Repair the cluster first, or roll back. To update only the broken members, add `--partial`. To update the \
          broken members first and then the others, add `--allow cluster-not-whole`.";
         "observed with Patroni 3.0.2: members that were stopped while another one was down lost acknowledged rows";
     NoReplicaStreams = "no-replica-streams", "error, which `--allow` overrides":
         "The plan would stop a healthy primary while no streaming replica can take over. Patroni may then promote a \
          replica with outdated data.";
-        "no replica streams: if the primary stops, a stale member may be promoted, and rows are lost";
+        "no streaming replica can take over: if the primary stops, a stale member may be promoted, which loses rows";
         "Repair a replica first. To stop the primary anyway, you must add `--allow no-replica-streams`.";
         "observed with Patroni 3.0.2 and 4.1.5: a replica that is less than `maximum_lag_on_failover` behind is \
          promoted";
@@ -597,13 +601,13 @@ codes! {
         "Writes stop while this member restarts. This happens if it is the only member, if the other members are \
          tagged `nofailover`, if strict synchronous mode needs both members, or if the primary stops without a \
          switchover.";
-        "it is the only member: writes stop until it is back";
+        "this is the only member: writes stop until it is back";
         "Make the change at a quiet time.";
         "Patroni's documentation, Replication modes";
     PatroniUnreachable = "patroni-unreachable", "warning; error if the swarm does not respond":
         "The members are running, but Patroni's REST API does not respond. pinnace reads the roles from the logs \
          instead, cannot check replication, and pauses after each member.";
-        "Patroni cannot be reached (connection refused): replication cannot be checked, so the change pauses after \
+        "Patroni cannot be reached (connection refused): its replicas cannot be checked, so the change pauses after \
          each member";
         "Set the API's port and TLS in the label `pinnace.patroni`, or check `patronictl list` each time before you \
          continue.";
@@ -628,13 +632,14 @@ codes! {
     DcsDown = "dcs-down", "error, which `--allow` overrides":
         "Patroni cannot reach its configuration store (DCS), such as etcd, and is in failsafe mode. In this mode, the \
          primary accepts writes only while it can reach every member.";
-        "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes end";
+        "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes stop";
         "Repair the DCS first. To stop the member anyway, add `--allow dcs-down`.";
         "Patroni's documentation, DCS Failsafe Mode";
     StaleStart = "stale-start", "warning":
         "The Patroni cluster has no primary, and the plan starts or restarts a member that may not have been the last \
          primary. Patroni promotes the first member that starts, so any rows that this member is missing are lost.";
-        "pg-2 led last, and does not start: pg-1 may be promoted without the newest rows";
+        "pg-2 was the last primary, but this plan does not start it: the first member to start becomes the primary, \
+         and any rows that it is missing are lost";
         "Start the last primary first, or at the same time. If you do not know which member that was, run \
          `pg_controldata` on each data directory and compare the latest checkpoints.";
         "observed with Patroni 3.0.2: a replica that started first was promoted, and acknowledged rows were lost";
@@ -642,7 +647,7 @@ codes! {
          checked":
         "Spock replication between two pgEdge db nodes is down, or cannot be checked. The change waits only for \
          subscriptions that were working before it started.";
-        "replication from n1 to n2 is down already, and the change does not wait for it";
+        "replication from n1 to n2 is down already, and the change does not wait for it to recover";
         "Repair replication first. Otherwise, while a db node restarts, the other db nodes are missing its writes.";
         "pgEdge's control plane, its API";
     ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through the control plane":
@@ -655,14 +660,14 @@ codes! {
     PinStays = "pin-stays", "info":
         "The database spec keeps an explicit image, even though that image is the one in the version manifest. Without \
          it, the control plane would deploy the build that it originally chose for this version.";
-        "the spec has to name 17.10-spock5.0.10-standard-1: without a pin, the control plane would deploy \
+        "the spec must pin 17.10-spock5.0.10-standard-1: without a pin, the control plane would deploy \
          17.10-spock5.0.8-standard-1";
         "Clear the pin when you upgrade to the next PostgreSQL version.";
         "pgEdge's control plane, its source";
     UpdateWay = "update-way", "info":
         "Shows whether the control plane or pinnace will update the services of a pgEdge database. This finding \
          appears only in the console, when you change pins.";
-        "the control plane makes this change, and keeps it in the database spec";
+        "the control plane applies this change, and stores it in the database spec";
         "If the other method would also work, the hint shows the key that switches to it.";
         "pgEdge's control plane, its API";
     ControlPlaneRefuses = "control-plane-refuses", "error":
@@ -676,19 +681,20 @@ codes! {
         "Every control plane update resets all of the database's services to the database spec, so services outside \
          the plan may restart too. After a failed update, the control plane may first deploy the failed image once \
          more.";
-        "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+        "the control plane may restart these too, because their services differ from its spec (digest, platforms or \
+         force counter)";
         "Make the change at a quiet time, or update the services directly with `--via direct`.";
         "pgEdge's control plane, its API";
     SpecFromFile = "spec-from-file", "info; warning if the file has no secret for a service":
         "The control plane omits or rounds some values, such as secrets, when it returns a database spec. pinnace \
          takes those values from your spec file, and sends nothing else from the file.";
-        "takes from the file: `jwt_secret` of service api";
+        "taken from the spec file: `jwt_secret` of service api";
         "Make sure that the file contains every secret. Any secret that is missing from the file is lost.";
         "pgEdge's control plane, its API";
     NoCanary = "no-canary", "error; warning if another service in the plan has a canary":
         "This service cannot have a canary. A canary needs a service with more tasks than the canary replaces, and is \
          not available for jobs, databases or rollbacks.";
-        "it replaces 1 task, so none would wait";
+        "the update replaces only 1 task, so a canary would be the whole update";
         "Make the change without a canary. The probe still runs after the update.";
         "Docker Engine 28.5, measured";
     LabelIgnored = "label-ignored", "warning; info for a rollback, a stop or a drain, and in a deploy if the label \
@@ -696,7 +702,7 @@ codes! {
         "A pinnace label is unknown, conflicts with another label, or has an invalid value. A refresh skips any \
          service that has an unknown label. Labels with commands for a cluster member, such as `pinnace.ready`, also \
          require a service with a single task.";
-        "the label `pinnace.prob` is not understood, so a refresh holds the service";
+        "the label `pinnace.prob` is not recognized, so a refresh skips the service";
         "Correct the label. In a stack file, put it under `deploy.labels`.";
         "pinnace's rollouts";
     NoProbe = "no-probe", "error; warning if the probe comes from a label":
@@ -718,12 +724,12 @@ codes! {
         "A `[[trust]]` rule covers the repository, but the digest has no signature that the rule accepts, or the \
          signatures could not be read. Attestations do not count as signatures. A rollback to an image that the \
          service already had needs no signature.";
-        "image \"ghcr.io/acme/api:2.9\" has no trusted signature: it has none";
+        "image \"ghcr.io/acme/api:2.9\" has no trusted signature: @1f2e3d4c has no signature";
         "Sign the digest with `cosign sign`, or correct the rule.";
         "Sigstore, cosign's signature and bundle specifications";
     NotUpdated = "not-updated", "info; error if the registry fails":
         "`--update` skipped a newer version, or could not determine whether there is one.";
-        "8.4.6 is left out: it changes the data";
+        "8.4.6 was skipped: it changes the data format";
         "If you want the skipped version, pin it explicitly. `pinnace outdated` lists the updates at every level.";
         "the form of the tags, their build times, and the journal";
     SimilarStack = "similar-stack", "error":
@@ -756,13 +762,13 @@ codes! {
         "observed with `docker stack deploy` 28";
     ServiceRemoval = "service-removal", "warning":
         "The service is not in the stack file, so `--prune` removes it. The service's volumes are kept.";
-        "the file does not have it, so it is removed with its logs";
+        "not in the file, so the service and its logs are removed; no rollback can restore it";
         "To keep the service, deploy without `--prune`.";
         "observed with `docker stack deploy` 28";
     EngineRefuses = "engine-refuses", "error":
         "Docker Swarm does not support something in the stack file or hotfix. Examples are the restart condition \
          `always`, changing a service's mode, and changing a config's content without renaming it.";
-        "the engine does not change the mode of a service";
+        "Docker cannot change the mode of an existing service";
         "Follow the hint, which shows what to write instead.";
         "observed on Docker Engine 28.5";
     PortUnprobed = "port-unprobed", "warning":
@@ -786,33 +792,34 @@ codes! {
     NotResolved = "not-resolved", "info":
         "Docker could not resolve an image in the stack file to a digest. If the service's `image` line is unchanged, \
          the service keeps its current digest.";
-        "ghcr.io did not let Docker look up api:2.8, so a new build under that tag is not noticed";
+        "ghcr.io did not let Docker look up api:2.8: the service keeps its digest, and a new build under that tag is \
+         not noticed";
         "For a private image, add `--with-registry-auth`.";
         "Docker's answer";
     LeftOut = "left-out", "info":
         "The plan does not change this service. In a deploy, either you passed `--skip`, or the service is a job that \
          has already completed with this spec and has run with a newer one since. Rolling back a stack leaves out all \
          jobs.";
-        "left out: this job has completed before, and a newer one has run since";
+        "left out: this version of the job has already completed, and a newer one has run since";
         "To run such a job again, change anything in its task template, such as an environment variable.";
         "Docker's tasks and the journal";
     WorkloadUnknown = "workload-unknown", "warning":
         "A new service looks like a job, because it is never restarted and has no port or health check. pinnace treats \
          it as a long-running service, so the deploy does not wait for it to finish.";
-        "it may be a job, but is treated as a server: nothing waits for it to finish";
+        "this may be a job, but is treated as a long-running service: the deploy does not wait for it to finish";
         "Add `pinnace.workload: job` or `pinnace.workload: server` to the service's `deploy.labels`.";
         "its spec";
     SecretUnread = "secret-unread", "info":
         "A secret in the stack file already exists. Secrets cannot be read back, so only Docker can tell whether the \
          content has changed.";
-        "a secret cannot be read, so the engine compares shop_db_pw first";
+        "secrets cannot be read, so Docker compares shop_db_pw with your content first; a difference stops the deploy";
         "If the content has changed, deploy with `--rotate`.";
         "observed with `docker stack deploy` 28";
     Rotation = "rotation", "info":
         "Describes how the deploy rotates secrets and configs: how it detects that a secret needs a new version, which \
          old configs it may remove, and which other services keep an old version.";
-        "a secret cannot be read, so its content is sent to shop_db_pw, and gets a new version if the engine refuses \
-         it";
+        "secrets cannot be read, so Docker compares shop_db_pw with your content; a secret whose content differs gets \
+         a new version";
         "No action is needed.";
         "Docker never changes the content of a secret or a config";
     MigratedSince = "migrated-since", "info":
@@ -830,7 +837,7 @@ codes! {
         "`--with-registry-auth` also updates unchanged services if you have credentials for their registry. That \
          update overwrites the service's previous spec, and resumes a paused rollout. A job gets the credentials only \
          if it would run anyway.";
-        "its rollout is paused, and the login would continue it";
+        "the service's update is paused, and sending registry credentials would resume it";
         "Roll the service back first, unless it is failing because it has no valid registry credentials.";
         "observed with `docker stack deploy` 28";
     NotChecked = "not-checked", "warning for a running image; otherwise info":
@@ -842,14 +849,15 @@ codes! {
     StoredLogin = "stored-login", "warning; info in a rollback":
         "The registry seems to refuse the service's stored credentials. The latest pull of a private image \
          failed, although your own credentials can pull that image. Docker does not renew expired credentials.";
-        "ghcr.io seems to refuse the service's stored credentials: a node could not pull api:2.9, but you can";
+        "ghcr.io seems to refuse the service's stored credentials: a node could not pull api:2.9, but you can; the \
+         journal has no record of when credentials were last sent";
         "Add `--send-credentials`, or choose `use my login` in the console's plan. To keep the stored credentials \
          without this warning, add `--keep-credentials`.";
         "Amazon ECR, private registry authentication: a token is valid for 12 hours";
     TaskLost = "task-lost", "warning":
         "The drain stops a task that Docker will not replace, even after the node is active again. The service's \
          restart condition is `none`, or it has used up its restart attempts. Docker reports no error for this.";
-        "restart condition `none`: the engine does not replace it";
+        "its restart condition is `none`, so Docker does not replace the task";
         "Start the service again afterwards, with `pinnace restart SERVICE`.";
         "observed on Docker Engine 28.5.2; swarmkit's restart supervisor, which starts to count again when another \
          leader is elected";
@@ -857,7 +865,7 @@ codes! {
         "The drain stops a task whose replacement cannot run on any other node, or does not fit beside the other tasks \
          that move. The replacement stays pending until a node can run it. Nodes that have rejected the service's \
          tasks before are not counted.";
-        "no other node accepts it: mgr-1, mgr-2 (does not satisfy node.hostname==mgr-3)";
+        "no other node can run it: mgr-1, mgr-2 (does not satisfy node.hostname==mgr-3)";
         "Make room on another node first, or accept that the task is down until the node is active again. If the task \
          is a database primary, fail over first.";
         "swarmkit's scheduler, confirmed on Docker Engine 28.5.2";
@@ -905,20 +913,21 @@ codes! {
         "observed on Docker Engine 28.5.2";
     PlanTooLarge = "plan-too-large", "error":
         "The change's journal record would exceed Docker's size limit for a config.";
-        "its record would exceed the swarm's limit of 1,023,999 bytes";
+        "the journal record of this change would exceed Docker's config size limit of 1,023,999 bytes";
         "Change fewer services at once.";
         "Docker Engine API: the data of a config is less than 1,024,000 bytes";
     RecordUnreadable = "record-unreadable", "error when changing pins; otherwise warning":
         "The journal record that contains the current pins exists, but cannot be read. Another program wrote or \
          damaged the record.";
-        "the pins in force are not known: the record of change 0199aa02 cannot be read (config pinnace.r.0199aa02: \
+        "the current pins are unknown: the record of change 0199aa02 cannot be read (config pinnace.r.0199aa02: \
          expected value at line 1)";
         "Inspect the config, then remove it with `docker config rm`. The stack, database or service then has no pins. \
          To roll back, you only need to acknowledge the warning.";
         "pinnace's journal";
     JournalUnreadable = "journal-unreadable", "error":
         "The journal cannot be read, so pinnace does not know the earlier changes or the current pins.";
-        "changes and pins are not known: reading the journal's configs: GET /configs is refused (status 403)";
+        "the journal of changes and pins cannot be read: reading the journal's configs: GET /configs is refused \
+         (status 403)";
         "Allow the request in the proxy or authorization plugin in front of the Docker daemon, or use \
          `--journal disk`.";
         "pinnace's journal";
