@@ -46,9 +46,9 @@ async fn a_hotfix_that_did_not_help_clears_no_deploy() {
     incident.release(DEAF, DEFECT, None);
     pass(120).await;
     let [cause, _] = incident.advice().await;
-    assert!(cause.starts_with("likely: its own deploy from 1.0.1 to 1.0.2"), "{cause}");
+    assert!(cause.starts_with("likely: the deploy from 1.0.1 to 1.0.2"), "{cause}");
     let said = incident.follow_advice().await.exit(0);
-    assert!(said.has("goes back past 1.0.2, which kept logging errors"), "{said:#?}");
+    assert!(said.has("the rollback skips 1.0.2, which kept logging errors"), "{said:#?}");
     assert_eq!(incident.advice().await, ["", ""]);
 }
 
@@ -61,7 +61,7 @@ async fn a_deploy_of_a_neighbour_is_a_fact_however_close_it_is_to_the_errors() {
         incident.deploy(API, GOOD);
         pass(before + 120).await;
         let [cause, command] = incident.advice().await;
-        assert!(cause.starts_with("not known.") && !cause.contains(API), "{cause}");
+        assert!(cause.starts_with("unknown.") && !cause.contains(API), "{cause}");
         assert!(command.starts_with("pinnace logs"), "{command}");
         assert!(incident.swarm.at("node-1").run(&["why", DOCS]).await.has("shop_api changed from 1.0.0 to 1.0.1"));
     }
@@ -86,7 +86,7 @@ async fn one_bad_deploy_is_one_incident_with_one_step() {
     let said = operator.run(&["rollback", "stack/shop"]).await.exit(0);
     assert!(!said.has("one at a time"), "{said:#?}");
     let handover = operator.run(&["report", "shop"]).await;
-    assert!(handover.has(&format!("instead of {CRASHING}")), "{handover:#?}");
+    assert!(handover.has(&format!("replaced {CRASHING}")), "{handover:#?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -196,7 +196,7 @@ async fn the_cursor_starts_on_the_head_of_the_incident() {
     }
     pass(40).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
-    desk.wait("the cursor on the stack", 30, |text| is_on(text, "3 services fail since one deploy")).await;
+    desk.wait("the cursor on the stack", 30, |text| is_on(text, "3 services failing since the same deploy")).await;
     desk.press("R");
     desk.wait("its plan", 30, |text| text.contains("Roll back 3 services of shop")).await;
 }
@@ -220,7 +220,7 @@ async fn a_server_that_is_blamed_for_the_errors_of_a_client_heads_their_incident
     operator.run(&["why", "shop"]).await.exit(0);
     let own = operator.run(&["rollback", DOCS, "--dry-run"]).await;
     assert!(own.has("likely because of shop_redis") && own.has("pinnace rollback shop_redis"), "{own:#?}");
-    assert!(operator.run(&["report", "--logs"]).await.has("likely breaks shop_docs. It affects shop_docs"));
+    assert!(operator.run(&["report", "--logs"]).await.has("likely breaks shop_docs. This affects shop_docs"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -238,7 +238,7 @@ async fn calls_that_all_fail_on_one_node_are_said_to() {
         incident.edit_container(DOCS, &json!({ "Env": variables.collect::<Vec<_>>() }));
         pass(60).await;
         let said = incident.swarm.at("node-1").run(&["why", DOCS]).await;
-        assert_eq!(said.has("and not to its tasks on node-"), is_said, "{said:#?}");
+        assert_eq!(said.has("but not to the tasks on node-"), is_said, "{said:#?}");
         assert!(said.has("ETIMEDOUT"), "{said:#?}");
     }
 }

@@ -100,7 +100,7 @@ async fn a_report_begins_with_the_chart_and_quotes_errors_only_on_request() {
     let operator = incident.swarm.at("node-1");
     for (words, has_quote) in [(&["report"][..], false), (&["report", "--logs"], true)] {
         let said = operator.run(words).await.exit(0).out;
-        let (chart, _) = said.split_once("## Wrong now").unwrap();
+        let (chart, _) = said.split_once("## Current problems").unwrap();
         assert!(chart.contains("××") && chart.contains("node-1 → db on node-2"), "{said}");
         assert_eq!(said.contains("No route to host"), has_quote, "{said}");
     }
@@ -194,7 +194,7 @@ async fn the_rollback_of_a_stack_asks_before_it_undoes_a_cleared_deploy() {
     pass(3600).await;
     incident.deploy(API, GOOD);
     pass(120).await;
-    assert!(why(&incident).await.contains("not its last deploy"));
+    assert!(why(&incident).await.contains("not the last deploy"));
     let operator = incident.swarm.at("node-1");
     assert!(operator.run(&["rollback", "shop"]).await.exit(3).has("other-cause"));
     operator.run(&["rollback", API, "--dry-run"]).await.exit(0);

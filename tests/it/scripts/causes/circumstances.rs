@@ -32,7 +32,7 @@ async fn without_a_link_there_are_facts_and_no_rollback() {
     );
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
     desk.wait("the facts below the list", 10, |text| {
-        text.contains("too, and runs") && text.contains("shop_redis changed")
+        text.contains("shop_redis, and runs") && text.contains("shop_redis changed")
     })
     .await;
     assert!(!desk.text().contains("roll back redis"), "{}", desk.text());

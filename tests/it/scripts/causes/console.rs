@@ -107,8 +107,10 @@ async fn a_suspect_node_can_be_paused_or_drained_from_its_row_and_from_its_victi
         assert!(text.lines().any(|line| line.contains('╭') && line.contains("node-3")), "{text}");
         assert!(text.contains("pause") && text.contains("drain"), "{text}");
         desk.press("enter");
-        desk.wait("the plan of the pause, which the diagnosis advises", 10, |text| text.contains("takes no new ones"))
-            .await;
+        desk.wait("the plan of the pause, which the diagnosis advises", 10, |text| {
+            text.contains("receives no new ones")
+        })
+        .await;
     }
 }
 
@@ -133,7 +135,7 @@ async fn a_crash_loop_shows_its_key_everywhere_and_never_looks_pending() {
     incident.deploy(WORKER, CRASHING);
     pass(20).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (100, 36));
-    desk.wait("the cause", 10, |text| text.contains("its own deploy")).await;
+    desk.wait("the cause", 10, |text| text.contains("likely: the last deploy")).await;
     for _ in 0..300 {
         desk.pass(100, |_| ()).await;
         assert!(!["\n W why", "up-again"].iter().any(|word| desk.text().contains(word)), "{}", desk.text());
@@ -153,7 +155,7 @@ async fn a_bad_deploy_is_blamed_although_a_long_run_ended_just_before_it() {
     pass(10).await;
     incident.deploy(WORKER, CRASHING);
     pass(12).await;
-    open(&incident, "its own deploy").await;
+    open(&incident, "likely: the last deploy").await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -169,7 +171,11 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     // The engine has the earlier failures, and then no longer.
     for seconds in [1, 60] {
         desk.pass(seconds * 1000, |_| ()).await;
-        assert!(desk.text().contains("not known. It was failing before its last deploy."), "{}", desk.text());
+        assert!(
+            desk.text().contains("unknown. The service was already failing before the last deploy."),
+            "{}",
+            desk.text()
+        );
     }
     assert!(!desk.text().contains("Roll back to"), "{}", desk.text());
     desk.press("B");
@@ -195,6 +201,6 @@ async fn a_new_service_that_worked_is_not_blamed_once_its_first_task_is_forgotte
         pass(8).await;
         let (_operator, mut desk) = open(&incident, "│ cause ").await;
         desk.pass(60_000, |_| ()).await;
-        assert_eq!(desk.text().contains("own spec or image"), is_blamed, "{}", desk.text());
+        assert_eq!(desk.text().contains("service's spec or image"), is_blamed, "{}", desk.text());
     }
 }

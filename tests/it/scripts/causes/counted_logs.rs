@@ -85,7 +85,7 @@ async fn an_old_and_small_share_of_errors_is_a_fact_and_no_state() {
         pass(seconds).await;
         assert_eq!(incident.word().await, "ok");
         let said = incident.swarm.at("node-1").run(&["why", DOCS]).await.exit(0);
-        assert!(said.has("an old error, in a small and steady share: POST /orders 500"), "{said:?}");
+        assert!(said.has("a long-standing error at a low, steady rate: POST /orders 500"), "{said:?}");
     }
 }
 
@@ -146,11 +146,11 @@ async fn a_repair_ends_with_what_became_of_the_error() {
     let fix = ["set", DOCS, "--env-add", ORDERS];
     let no_orders = ["set", DOCS, "--env-rm", "SIM_LOGS_EVERY_ORDER"];
     for (before, command, exit, words) in [
-        (ORDERS, rollback, 0, "its errors have stopped: 0 of 5 requests fail"),
-        (ORDERS, &fix, 0, "its errors have stopped"),
-        (ORDERS, &no_orders, 0, "too early to tell whether its errors have stopped"),
-        (FAILED_ORDERS, rollback, 5, "its errors go on, so that was not the cause: POST /orders 500"),
-        (ORDERS, restart, 5, "its errors go on"),
+        (ORDERS, rollback, 0, "the errors have stopped: 0 of 5 requests fail"),
+        (ORDERS, &fix, 0, "the errors have stopped"),
+        (ORDERS, &no_orders, 0, "too early to tell whether the errors have stopped"),
+        (FAILED_ORDERS, rollback, 5, "the errors continue, so this change did not fix them: POST /orders 500"),
+        (ORDERS, restart, 5, "the errors continue"),
     ] {
         let incident = Incident::of_failed_orders(before).await;
         let said = incident.swarm.at("node-1").run(command).await.exit(exit);
@@ -168,7 +168,7 @@ async fn the_console_does_not_call_a_useless_rollback_done() {
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
-    desk.wait("the end", 60, |text| text.contains("is still failing") && text.contains("its errors go on")).await;
+    desk.wait("the end", 60, |text| text.contains("is still failing") && text.contains("the errors continue")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -181,9 +181,9 @@ async fn one_key_ends_the_watch_of_the_logs_for_a_second_fix() {
     desk.press("a");
     desk.wait("the watch", 60, |text| text.contains("waiting to see whether")).await;
     desk.press("esc d");
-    desk.wait("the second plan", 3, |text| text.contains("Redeploy") && text.contains("E ends that")).await;
+    desk.wait("the second plan", 3, |text| text.contains("Restart") && text.contains("Press E to end it")).await;
     desk.press("E");
-    desk.wait("the second change", 5, |text| text.contains("Redeploy") && text.contains("PROGRESS")).await;
+    desk.wait("the second change", 5, |text| text.contains("Restart") && text.contains("PROGRESS")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -208,7 +208,7 @@ async fn a_rollback_passes_over_the_repairs_that_did_not_help() {
     operator.run(&["redeploy", DOCS]).await.exit(5);
     operator.run(&["set", DOCS, "--env-add", "LOG_LEVEL=debug"]).await.exit(5);
     let said = operator.run(&["rollback", DOCS]).await.exit(0);
-    assert!(said.has("its errors have stopped") && incident.swarm.spec(DOCS).await.contains(GOOD), "{said:?}");
+    assert!(said.has("the errors have stopped") && incident.swarm.spec(DOCS).await.contains(GOOD), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -47,19 +47,19 @@ impl Incident {
 #[tokio::test(start_paused = true)]
 async fn the_previous_revision_and_the_first_requests_decide() {
     for (before, seconds, first, later, cause, command) in [
-        (JOB, 600, DEFECT, None, "likely: its own deploy", "pinnace rollback shop_docs"),
-        (SERVED, 600, FAILED, None, "likely: its own deploy", "pinnace rollback shop_docs"),
-        (JOB, 600, JOB, Some((150, DEFECT)), "not known. The tasks of its last deploy first ran", "pinnace logs"),
-        (SERVED, 600, SERVED, Some((150, FAILED)), "not known. The tasks of its last deploy first ran", "pinnace logs"),
-        (DEFECT, 600, DEFECT, None, "likely: its own deploy from 1.0.0 to 1.0.1", "pinnace rollback shop_docs"),
-        (DEFECT, 4000, DEFECT, None, "not its last deploy: the previous revision", "pinnace logs"),
+        (JOB, 600, DEFECT, None, "likely: the deploy", "pinnace rollback shop_docs"),
+        (SERVED, 600, FAILED, None, "likely: the deploy", "pinnace rollback shop_docs"),
+        (JOB, 600, JOB, Some((150, DEFECT)), "unknown. After the last deploy, the tasks ran", "pinnace logs"),
+        (SERVED, 600, SERVED, Some((150, FAILED)), "unknown. After the last deploy, the tasks ran", "pinnace logs"),
+        (DEFECT, 600, DEFECT, None, "likely: the deploy from 1.0.0 to 1.0.1", "pinnace rollback shop_docs"),
+        (DEFECT, 4000, DEFECT, None, "not the last deploy: the previous revision", "pinnace logs"),
         (JOB, 7, DEFECT, None, "", "pinnace logs"),
         (
             JOB,
             600,
             "2026-01-01 10:00:00 ERROR the payment provider timed out",
             None,
-            "not known. The errors began with its last deploy, but",
+            "unknown. The errors began with the last deploy, but",
             "pinnace logs",
         ),
     ] {
@@ -126,7 +126,7 @@ async fn nobody_is_blamed_if_a_client_changed_together_with_the_server_that_its_
     incident.release(ALSO_GOOD, REFUSED, None);
     pass(120).await;
     let [cause, command] = incident.advice().await;
-    assert!(cause.starts_with("not known") && command.starts_with("pinnace logs shop_redis"), "{cause} {command}");
+    assert!(cause.starts_with("unknown") && command.starts_with("pinnace logs shop_redis"), "{cause} {command}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -164,7 +164,7 @@ async fn a_deploy_is_not_blamed_once_the_error_has_outlasted_its_rollback() {
     assert!(incident.advice().await[1].starts_with("pinnace rollback"));
     incident.follow_advice().await.exit(5);
     let [cause, command] = incident.advice().await;
-    assert!(cause.contains("went on after the rollback") && command.starts_with("pinnace logs"), "{cause} {command}");
+    assert!(cause.contains("continued after the rollback") && command.starts_with("pinnace logs"), "{cause} {command}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -185,7 +185,7 @@ async fn one_key_rolls_the_release_back_and_the_row_says_that_it_helped() {
     incident.release(ALSO_GOOD, FAILED, None);
     pass(120).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the blame", 5, |text| text.contains("POST /checkout 500, since its deploy")).await;
+    desk.wait("the blame", 5, |text| text.contains("POST /checkout 500, since the last deploy")).await;
     desk.wait("the key", 5, |text| text.contains("affected paths fail") && text.contains("\n R roll back")).await;
     desk.press("R");
     desk.wait("the plan", 10, |text| text.contains("a apply")).await;
@@ -212,7 +212,7 @@ async fn the_rollback_of_a_deploy_that_is_not_blamed_is_not_among_the_first_keys
     incident.release(ALSO_GOOD, JOB, Some((150, DEFECT)));
     pass(180).await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the verdict", 5, |text| text.contains("first ran for 3 min")).await;
+    desk.wait("the verdict", 5, |text| text.contains("tasks ran for 3 min")).await;
     assert!(desk.lines()[23].starts_with(" l logs  I image  p pins  R"), "{}", desk.text());
 }
 
@@ -227,7 +227,7 @@ async fn a_worker_that_is_silent_since_its_deploy_is_a_fact() {
 
 #[tokio::test(start_paused = true)]
 async fn a_console_reads_every_log_and_calls_none_healthy_before() {
-    for (services, title) in [(50, "59 services healthy"), (100, "109 services up · 49 logs not read")] {
+    for (services, title) in [(50, "59 services healthy"), (100, "109 services up · 49 logs not checked yet")] {
         let mut world = SHOP.to_owned();
         for nth in 0..services {
             writeln!(world, "[[service]]\nlike = 'shop'\nstack = 's{}'\nname = 's{}_{nth}'", nth / 10, nth / 10)

@@ -55,7 +55,7 @@ async fn the_hint_for_a_login_needs_no_acknowledgement() {
     Cause::NoLogin.inject(&mut incident, "shop_docs").await;
     pass(120).await;
     let found = diagnosis(&incident.swarm.at("node-1"), "shop_docs").await;
-    assert_eq!(next_command(&found), ["redeploy", "shop_docs", "--newest", "--send-credentials"], "{found:#}");
+    assert_eq!(next_command(&found), ["restart", "shop_docs", "--newest", "--send-credentials"], "{found:#}");
 }
 
 #[tokio::test(start_paused = true)]

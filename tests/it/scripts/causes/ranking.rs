@@ -119,7 +119,7 @@ async fn a_new_service_is_blamed_only_if_it_never_worked() {
         incident.set_node_3("crashing");
         pass(20).await;
         let found = diagnosis(&incident.swarm.at("node-1"), "new").await;
-        assert_eq!(found.to_string().contains("its own spec or image"), is_blamed, "{found:#}");
+        assert_eq!(found.to_string().contains("the service's spec or image"), is_blamed, "{found:#}");
     }
 }
 
@@ -148,7 +148,7 @@ async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
     incident.set_node_3("crashing");
     pass(20).await;
     let said = incident.swarm.at("node-1").run(&["why", "shop_files"]).await.exit(1);
-    assert!(said.has("not known") && said.has("shop_api was scaled from 1 to 0"), "{said:?}");
+    assert!(said.has("unknown") && said.has("shop_api was scaled from 1 to 0"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]

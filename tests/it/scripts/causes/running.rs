@@ -14,7 +14,7 @@ async fn logging(line: &str) -> Incident {
 async fn a_row_shows_errors_without_a_key_until_they_end() {
     let mut incident = logging("ERROR no such table").await;
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
-    desk.wait("the error", 5, |text| text.contains("  no such table, since its deploy")).await;
+    desk.wait("the error", 5, |text| text.contains("  no such table, since the last deploy")).await;
     incident.edit_container("shop_docs", &json!({ "Env": [] }));
     desk.wait("its end", 90, |text| text.contains("services healthy")).await;
 }
@@ -63,9 +63,9 @@ async fn one_key_moves_a_database_back_to_its_data() {
     assert_ne!(host().await, home);
 
     let mut desk = Desk::open(&operator, (120, 40));
-    desk.wait("the offer", 10, |text| text.contains("back to its data")).await;
+    desk.wait("the offer", 10, |text| text.contains("back to the node with its data")).await;
     desk.press("e");
-    desk.wait("the line", 10, |text| text.contains("where its tasks may run")).await;
+    desk.wait("the line", 10, |text| text.contains("a placement constraint")).await;
     desk.press("enter");
     desk.wait("the warning", 10, |text| text.contains("returns to its older data") && text.contains("preview")).await;
     desk.press("w a");

@@ -147,7 +147,7 @@ async fn an_old_error_passes_unless_it_has_grown_tenfold() {
 #[tokio::test(start_paused = true)]
 async fn a_path_that_mostly_worked_and_now_always_fails_has_a_new_error() {
     for (before, origin) in
-        [("4000 POST /orders 500", ", since its deploy"), ("500 POST /orders 500", "older than its deploy")]
+        [("4000 POST /orders 500", ", since the last deploy"), ("500 POST /orders 500", "since before the last deploy")]
     {
         has_origin(&[(&[ORDERS, before], 4000), (&[FAILED_ORDERS], 30)], origin).await;
     }
@@ -166,8 +166,8 @@ async fn a_log_is_not_checked_if_its_three_minutes_have_over_100_000_lines() {
 #[tokio::test(start_paused = true)]
 async fn the_old_tasks_last_three_minutes_are_compared() {
     for (errors, origin) in [
-        ("1000@100..230 ERROR no table", "older than its deploy"),
-        ("1000@100..210 ERROR no table", ", since its deploy"),
+        ("1000@100..230 ERROR no table", "since before the last deploy"),
+        ("1000@100..210 ERROR no table", ", since the last deploy"),
     ] {
         has_origin(&[(&[errors, "1000 INFO job done"], 400), (&["1000 ERROR no table"], 30)], origin).await;
     }
@@ -189,7 +189,7 @@ async fn five_good_requests_of_the_old_tasks_count_however_shortly_before_the_de
 
 #[tokio::test(start_paused = true)]
 async fn an_earlier_deploy_is_blamed_if_it_was_replaced_within_an_hour() {
-    for (seconds, origin) in [(3500, "since an earlier deploy"), (3700, "older than its deploy")] {
+    for (seconds, origin) in [(3500, "since an earlier deploy"), (3700, "since before the last deploy")] {
         has_origin(&[(&[ORDERS], 200), (&[FAILED_ORDERS], seconds), (&[FAILED_ORDERS], 30)], origin).await;
     }
 }
@@ -209,13 +209,13 @@ async fn a_restart_is_advised_once_an_unused_address_has_been_called_for_half_a_
         let gave_up = "250@200.. 2026-01-01 10:00:00 ERROR no live upstreams while connecting to upstream";
         incident.run_revision(&["1000@..200 INFO job done", &error, gave_up], 200 + seconds).await;
         let said = incident.why().await;
-        assert!(said.has("has the address") && said.has("pinnace redeploy shop_docs") == is_advised, "{said:?}");
+        assert!(said.has("has the address") && said.has("pinnace restart shop_docs") == is_advised, "{said:?}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_repair_has_helped_once_the_error_could_have_come_five_times() {
-    let (helped, too_early) = ("its errors have stopped", "too early to tell");
+    let (helped, too_early) = ("the errors have stopped", "too early to tell");
     for (error, fixed, verdict) in [
         (FAILED_ORDERS, "1000@1..6 POST /orders 201", helped),
         (FAILED_ORDERS, "1000@1..5 POST /orders 201", too_early),

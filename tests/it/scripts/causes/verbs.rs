@@ -97,7 +97,7 @@ async fn memory_is_certain_only_where_the_container_can_be_read() {
         assert_eq!(first_suspect(&found)[0], "memory", "{found:#}");
         assert_eq!(found["suspects"][0]["is_certain"], is_certain, "{found:#}");
         let said = incident.swarm.at(node).run(&["status", "shop_files"]).await;
-        assert_eq!(said.has("possible"), !is_certain, "{said:?}");
+        assert_eq!(said.has("possibly out of memory"), !is_certain, "{said:?}");
     }
 }
 
@@ -150,10 +150,10 @@ async fn a_lost_label_is_not_blamed_on_the_service_that_it_evicted() {
         pass(seconds).await;
         let found = diagnosis(&operator, "shop_a").await;
         assert_eq!((first_suspect(&found), &found["last_words"]), (["placement", "shop_a"], &Value::Null), "{found:#}");
-        assert!(!found["suspects"].to_string().contains("right after it"), "{found:#}");
+        assert!(!found["suspects"].to_string().contains("right afterwards"), "{found:#}");
     }
     let mut desk = crate::scripts::keys::Desk::open(&operator, (120, 40));
     desk.wait("the list", 10, |text| text.contains("shop")).await;
     desk.key_in("/shop_a\n");
-    desk.wait("the key beside the next step", 10, |text| text.contains("W  See what each node lacks.")).await;
+    desk.wait("the key beside the next step", 10, |text| text.contains("W  See why each node is ruled out.")).await;
 }

@@ -64,7 +64,7 @@ async fn a_paused_update_whose_tasks_have_recovered_is_finished() {
     let choices = operator.run(&["resume", "s_api"]).await.exit(3);
     assert!(operator.writes().is_empty());
     let waited = operator.run(&["wait", "s_api"]).await.exit(1);
-    assert!(waited.err.contains("the deploy has stopped before its end"), "{waited:?}");
+    assert!(waited.err.contains("the deploy stopped before it finished"), "{waited:?}");
 
     let before = incident.swarm.spec("s_api").await;
     let said = operator.run(&["resume", "s_api", "--continue"]).await.exit(0);
@@ -150,9 +150,10 @@ async fn a_login_that_continues_an_update_says_so_and_is_watched() {
 async fn the_console_sends_a_login_with_a_key() {
     let (_incident, operator) = paused_for_a_login().await;
     let mut desk = crate::scripts::keys::Desk::open(&operator, (160, 50));
-    wait_for_footer(&mut desk, "K send login").await;
+    wait_for_footer(&mut desk, "K send credentials").await;
     desk.press("K");
-    desk.wait("the plan", 10, |text| text.contains("yours is sent") && text.contains("preview")).await;
+    desk.wait("the plan", 10, |text| text.contains("your registry credentials are sent") && text.contains("preview"))
+        .await;
     desk.press("a");
     desk.wait("the outcome", 600, |text| text.contains("Done.")).await;
     operator.run(&["status"]).await.exit(0);
@@ -216,7 +217,7 @@ async fn a_new_service_that_ran_until_a_drain_has_not_failed() {
     incident.set_node_3("drain");
     pass(20).await;
     let said = incident.swarm.at("node-1").run(&["why", "young"]).await.exit(1);
-    assert!(said.has("node-3 is drained") && !said.has("its own spec"), "{said:?}");
+    assert!(said.has("node-3 is drained") && !said.has("the service's spec"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -232,15 +233,18 @@ async fn the_console_says_what_to_do_about_a_refused_login() {
     let logins = CredentialStore::read(folder.path());
     operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&incident.swarm.sim), logins);
     let mut desk = crate::scripts::keys::Desk::open(&operator, (160, 50));
-    wait_for_footer(&mut desk, "K send login").await;
+    wait_for_footer(&mut desk, "K send credentials").await;
     desk.press("K");
-    desk.wait("the refusal", 10, |text| text.contains("registry login of s_api") && text.contains("log in again"))
-        .await;
+    desk.wait("the refusal", 10, |text| {
+        text.contains("registry credentials of s_api") && text.contains("log in again")
+    })
+    .await;
     assert!(operator.writes().iter().all(|call| call.service().is_none()));
 
     docker_login(LOGIN);
     desk.press("esc K");
-    desk.wait("the plan", 10, |text| text.contains("yours is sent") && text.contains("preview")).await;
+    desk.wait("the plan", 10, |text| text.contains("your registry credentials are sent") && text.contains("preview"))
+        .await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -84,7 +84,7 @@ async fn a_pin_to_the_image_that_crashes_in_another_database_warns() {
     let found = plan["findings"].as_array().unwrap().iter().find(|it| it["code"] == "fails-elsewhere");
     let found = found.unwrap_or_else(|| panic!("{plan}"));
     assert_eq!(found["severity"], "warning");
-    assert_eq!(found["message"], "17.10-spock5.0.10-debug-1 fails now in n2 of database/storefront");
+    assert_eq!(found["message"], "17.10-spock5.0.10-debug-1 is failing in n2 of database/storefront");
 }
 
 #[tokio::test(start_paused = true)]

@@ -31,7 +31,7 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
     const SIZE: (u16, u16) = (100, 26);
     let (_swarm, operator) = demo();
     let mut desk = arrive(&operator, SIZE).await;
-    assert!(place(&desk, "likely: its own deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
+    assert!(place(&desk, "likely: the last deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
     compare_picture("demo", &desk);
 
     // The animation has one incident, so the demo's other one is over.
@@ -48,7 +48,7 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
         frames.push((captioned(&desk, "a", "applies it, and watches the new task."), seconds));
     }
     desk.idle(90).await;
-    assert!(desk.text().contains("no service is in trouble") && desk.text().contains(" requests"), "{}", desk.text());
+    assert!(desk.text().contains("no service needs attention") && desk.text().contains(" requests"), "{}", desk.text());
     frames.push((captioned(&desk, "", "The chart shows that requests are served again."), 4));
     desk.press("esc");
     let is_green = |text: &str| text.contains("18 services healthy") && text.contains("GET /api/cart");
@@ -88,7 +88,7 @@ async fn the_screenshots_of_the_readme_show_the_pins_of_a_stack() {
         desk.press("enter");
         desk.idle(3).await;
     }
-    place(&desk, "fits all 4 nodes");
+    place(&desk, "platform matches");
     compare_picture("demo-pins", &desk);
 }
 
@@ -226,7 +226,11 @@ async fn the_handover_has_the_cause_of_a_failed_change_once_and_status_has_drift
         .unwrap();
     tokio::time::sleep(Duration::from_secs(60)).await;
     let status = operator.run(&["status", "shop_worker"]).await.exit(0);
-    assert!(status.out.contains(&format!("drifted from its pin, {}", image("shop/worker:2.8.1"))), "{}", status.out);
+    assert!(
+        status.out.contains(&format!("drift: the pinned image is {}", image("shop/worker:2.8.1"))),
+        "{}",
+        status.out
+    );
     let hint: Vec<_> = status.err.split('`').nth(1).unwrap().split(' ').skip(1).take(3).collect();
     assert!(operator.run(&hint).await.exit(5).has("shop_api: still failing"));
     assert!(operator.run(&["status", "shop_worker", "--json"]).await.json()["services"][0]["drifted_from"].is_null());

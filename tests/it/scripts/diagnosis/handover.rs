@@ -44,10 +44,10 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
     desk.press("v /");
     desk.type_in("node-4");
     desk.press("enter");
-    assert!(desk.text().contains("found active again"), "a filter hides nothing: {}", desk.text());
+    assert!(desk.text().contains("seen to be active again"), "a filter hides nothing: {}", desk.text());
     desk.press("esc");
     let folded = desk.text();
-    assert!(folded.contains("found down; 3 services lacked tasks") && !folded.contains("● healthy"), "{folded}");
+    assert!(folded.contains("seen to be down; 3 services lost tasks") && !folded.contains("● healthy"), "{folded}");
     desk.press("g g enter");
     assert_eq!(desk.text().matches("no longer needs attention").count(), 3, "{}", desk.text());
     desk.press("h");
@@ -55,9 +55,9 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
 
     desk.press("esc");
     desk.wait("the offer", 10, |text| text.contains("too few on node-4") || text.contains("unevenly")).await;
-    assert!(desk.text().contains("d redeploy 1 service"), "{}", desk.text());
+    assert!(desk.text().contains("d restart 1 service"), "{}", desk.text());
     desk.press("d");
-    desk.wait("the plan", 30, |text| text.contains("Redeploy shop_web") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("Restart shop_web") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 200, |text| text.contains("Done")).await;
     desk.press("esc");
@@ -76,10 +76,18 @@ async fn the_report_has_what_the_next_one_must_know() {
 
     let report = run("report --since 2h --json", 0).await.json();
     for (section, texts) in [
-        ("wrong", &["shop_two: ", "3/4 tasks run"][..]),
+        ("wrong", &["shop_two: ", "3/4 tasks running"][..]),
         ("changed", &["files: 2, by ", "“@all”", "drain node-4"]),
-        ("rolled_back", &["one: crashes", "; went back: shop_one"]),
-        ("open", &["shop_web is held", "node node-4: drained", "disk", "shop_files: 2 lasts only if the stack file"]),
+        ("rolled_back", &["one: crashes", "; rolled back: shop_one"]),
+        (
+            "open",
+            &[
+                "shop_web is held",
+                "node node-4: drained",
+                "disk",
+                "shop_files: 2 will be overwritten unless you also change the stack file",
+            ],
+        ),
         ("unwatched", &[" to "]),
     ] {
         assert!(texts.iter().all(|text| report[section].to_string().contains(text)), "{section}: {report:#}");
@@ -98,7 +106,7 @@ async fn the_report_has_what_the_next_one_must_know() {
     let mut desk = Desk::open(&operator, (120, 60));
     desk.wait("the journal", 30, |text| text.contains("held")).await;
     desk.press("H");
-    desk.wait("the report, kept in a file", 10, |text| text.contains("copied, also to ")).await;
+    desk.wait("the report, kept in a file", 10, |text| text.contains("copied, and saved to ")).await;
     let shown = desk.text();
     assert!(
         ["## Still open", "copied.txt: the report", "y copy the report"].iter().all(|text| shown.contains(text)),
@@ -121,7 +129,7 @@ async fn many_deploys_by_others_push_no_change_out_of_the_report() {
     let text = operator.run(&["report"]).await.exit(0).out;
     let items: Vec<&str> = text.lines().skip_while(|line| *line != "## What happened").skip(2).take(21).collect();
     assert!(items[0].contains("“hotfix”") && items[19].contains("1 (was 2)"), "{text}");
-    assert_eq!(items[20], "- and 5 more; `pinnace report --json` has all");
+    assert_eq!(items[20], "- and 5 more; `pinnace report --json` lists all of them");
 }
 
 #[tokio::test(start_paused = true)]
@@ -134,10 +142,10 @@ async fn the_end_of_an_activation_offers_to_spread_the_tasks() {
     desk.press("tab G o enter");
     desk.wait("the plan", 30, |text| text.contains("Activate node-4") && text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the offer", 60, |text| text.contains("unevenly spread") && text.contains("d redeploy to spread tasks"))
+    desk.wait("the offer", 60, |text| text.contains("unevenly spread") && text.contains("d restart to rebalance"))
         .await;
     desk.press("d");
-    desk.wait("its plan", 30, |text| text.contains("Redeploy shop_web")).await;
+    desk.wait("its plan", 30, |text| text.contains("Restart shop_web")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -179,11 +187,11 @@ async fn a_start_first_service_is_spread_and_keeps_its_policy() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the fleet", 10, |text| text.contains("shop")).await;
     desk.press("tab");
-    desk.wait("the offer", 30, |text| text.contains("d redeploy 1 service")).await;
+    desk.wait("the offer", 30, |text| text.contains("d restart 1 service")).await;
     desk.press("d");
-    desk.wait("the plan", 30, |text| text.contains("stop first this time") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("this time tasks stop first") && text.contains("a apply")).await;
     desk.press("F");
-    desk.wait("the refusal to hurry", 5, |text| text.contains("only for a rollback")).await;
+    desk.wait("the refusal to hurry", 5, |text| text.contains("only available in a rollback")).await;
     desk.press("a");
     desk.wait("the end", 200, |text| text.contains("Done")).await;
 

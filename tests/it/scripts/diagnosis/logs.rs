@@ -74,9 +74,10 @@ async fn what_cannot_be_printed_is_named() {
     let swarm = Swarm::of(CHATTY);
     let operator = swarm.at("node-1");
     let said = operator.run(&["logs", "shop_db", "--grep", "nothing"]).await;
-    assert_eq!((said.code, said.out.as_str(), said.err.as_str()), (Some(0), "", "none of 2 lines matches\n"));
+    assert_eq!((said.code, said.out.as_str(), said.err.as_str()), (Some(0), "", "no match in 2 lines\n"));
     let said = operator.run(&["logs", "quiet"]).await;
-    let warning = "warning: lines missing from quiet (the engine cannot read the log driver `none`)\nno lines\n";
+    let warning =
+        "warning: lines missing from quiet (Docker cannot read logs from the `none` log driver)\nno log lines\n";
     assert_eq!(said.err, warning);
     let said = operator.run(&["logs", "shop_web", "--since", "soon"]).await;
     assert!(said.code == Some(2) && said.err.contains("`soon` is not a time"), "{}", said.err);
@@ -210,7 +211,7 @@ async fn a_change_shows_the_last_lines_of_the_task_that_failed_first() {
     desk.plan("bad").await;
     desk.press("s a");
     desk.wait("the last lines", 60, |text| {
-        text.contains("slot 1 on node-1 failed first; its last lines:")
+        text.contains("slot 1 on node-1 failed first; last log lines:")
             && text.contains("! fatal: giving up with code 3")
     })
     .await;
@@ -244,7 +245,7 @@ async fn a_line_above_the_limit_says_where_it_is_cut() {
     let said = operator.run(&["logs", "long.1", "--since", "10s"]).await.exit(0);
     assert!(said.out.ends_with("x… (cut at 1 MB; 2 MB in all)\n") && said.out.lines().count() == 1);
     let said = operator.run(&["logs", "long.1", "--since", "10s", "--grep", "xend"]).await.exit(0);
-    assert!(said.out.is_empty() && said.err.contains("only their first 1 MB was searched"), "{}", said.err);
+    assert!(said.out.is_empty() && said.err.contains("only the first 1 MB of each line was searched"), "{}", said.err);
 }
 
 #[tokio::test(start_paused = true)]

@@ -180,10 +180,12 @@ async fn the_verb_explains_pending_tasks_and_what_it_cannot_know() {
     assert_eq!((said.code, names), (Some(1), vec!["shop_big", "shop_data"]));
     let nodes = services[1]["nodes"].as_array().unwrap();
     assert!(nodes.len() == 3 && nodes.iter().all(|node| node["verdict"] == "unknown"), "{view:#}");
-    assert!(services[1]["notes"][0].as_str().unwrap().contains("pgdata: which nodes can mount it is not known"));
+    assert!(
+        services[1]["notes"][0].as_str().unwrap().contains("pgdata, and pinnace cannot tell which nodes support that")
+    );
     for (target, code, words) in [
-        ("shop_a", 0, "shop_a: ok, 1/1 tasks run"),
-        ("storefront", 0, "✓ no service of storefront is in trouble"),
+        ("shop_a", 0, "shop_a: ok, 1/1 tasks running"),
+        ("storefront", 0, "✓ no service in storefront is failing"),
         ("nothing", 2, ""),
     ] {
         let said = operator.run(&["why", target]).await;

@@ -84,7 +84,7 @@ async fn a_global_service_on_no_node_needs_attention() {
     set_node(&swarm, "node-2", "drain");
     desk.wait("the cause", 30, |text| text.contains("runs on no node: node-2 is drained")).await;
     says(&swarm, &["status"], 1, &["pending", "runs on no node: node-2 is drained"]).await;
-    says(&swarm, &["why", "web"], 1, &["runs on no node", "pinnace node activate node-2"]).await;
+    says(&swarm, &["why", "web"], 1, &["is not running on any node", "pinnace node activate node-2"]).await;
     set_node(&swarm, "node-2", "active");
     pass(10).await;
     says(&swarm, &["status"], 0, &["1/1"]).await;
@@ -99,7 +99,13 @@ async fn a_server_that_ended_for_good_is_not_finished() {
     for mode in [json!({ "Replicated": { "Replicas": 1 } }), global()] {
         let spec = |container: Value| json!({ "Mode": mode, "TaskTemplate": { "ContainerSpec": container, "RestartPolicy": { "Condition": "on-failure" } } });
         let swarm = with_service("sick", spec(obedient())).await;
-        says(&swarm, &["status"], 1, &["failing", "is not restarted", "its health check may have stopped it"]).await;
+        says(
+            &swarm,
+            &["status"],
+            1,
+            &["failing", "is not restarted", "a failed health check may have stopped the task"],
+        )
+        .await;
         let swarm = with_service("once", spec(obedient())).await;
         says(&swarm, &["status"], 0, &["finished"]).await;
         let mut published = spec(json!({}));
@@ -107,7 +113,7 @@ async fn a_server_that_ended_for_good_is_not_finished() {
         let swarm = with_service("1", published).await;
         assert!(swarm.sim.with(|world| world.end_a_task("web")));
         pass(5).await;
-        says(&swarm, &["status"], 1, &["failing", "it publishes a port"]).await;
+        says(&swarm, &["status"], 1, &["failing", "the service publishes a port"]).await;
     }
 }
 
@@ -193,7 +199,7 @@ async fn advice_names_every_obstacle_of_the_node_that_could_help() {
     // Each of the other nodes has one obstacle, and this one has two.
     set_node(&swarm, "node-3", "pause");
     pass(10).await;
-    let obstacles = "node-3 is the nearest: accepts no new tasks (paused); port 8080/tcp in use by web";
+    let obstacles = "node-3 is the closest match: accepts no new tasks (paused); port 8080/tcp in use by web";
     let why = says(&swarm, &["why", "web"], 1, &[obstacles]).await;
     let (_, advice) = why.split_once("WHAT WOULD HELP").unwrap();
     assert!(!advice.contains("node-1") && !advice.contains("node-2"), "{why}");
@@ -209,7 +215,7 @@ async fn exit_code_0_may_be_a_failed_health_check() {
         assert!(!told.contains("the program exited"), "{told}");
         update(&swarm, image("sick"));
         pass(60).await;
-        says(&swarm, &["status"], 1, &["its health check may have stopped it"]).await;
+        says(&swarm, &["status"], 1, &["a failed health check may have stopped the task"]).await;
     }
 }
 

@@ -172,7 +172,7 @@ async fn a_console_that_was_open_before_a_registry_outage_names_it_in_the_plan()
 async fn the_permanent_fix_of_a_database_says_how_to_keep_its_other_nodes() {
     let operator = Swarm::start().at("node-1");
     operator.run(&["apply", "storefront", "--pin", &format!("n1={HUB}/pg:2"), "--ack", "--settle", "0"]).await.exit(0);
-    let parts = ["do not post this part alone", "GET /v1/databases/storefront", "n1, n2", "0.10.0-rc.1"];
+    let parts = ["do not send this fragment alone", "GET /v1/databases/storefront", "n1, n2", "0.10.0-rc.1"];
     let said = operator.run(&["pins", "storefront", "--permanent"]).await.exit(0);
     assert!(parts.iter().all(|part| said.err.contains(part)), "{}", said.err);
 

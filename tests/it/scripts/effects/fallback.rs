@@ -118,7 +118,7 @@ async fn a_new_dump_format_is_a_one_way_update() {
     let operator = swarm.at("node-1");
     says(&operator.run(&["refresh", "--level", "minor", "--ack"]).await.exit(0), &["left out", "7.4.0"]);
     operator.run(&["apply", "cache", "--pin", "7.4.0", "--ack"]).await.exit(0);
-    says(&operator.run(&["rollback", "cache"]).await.exit(3), &["7.2.5 will likely refuse its data"]);
+    says(&operator.run(&["rollback", "cache"]).await.exit(3), &["7.2.5 will likely refuse it"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -126,8 +126,8 @@ async fn an_update_warns_if_its_rollback_would_lack_the_old_image() {
     let text = scenario("", "", &format!("[[gone]]\nref = '{HUB}/store:1.0.0'\n"));
     let swarm = Swarm::of(&text);
     let operator = swarm.at("node-1");
-    says(&operator.run(&UPDATE).await.exit(3), &["no rollback: the registry no longer has 1.0.0"]);
-    says(&operator.run(&["refresh", "--ack"]).await.exit(0), &["left out", "no rollback"]);
+    says(&operator.run(&UPDATE).await.exit(3), &["cannot be rolled back: the registry no longer has 1.0.0"]);
+    says(&operator.run(&["refresh", "--ack"]).await.exit(0), &["left out", "cannot be rolled back"]);
     assert_eq!(tag(&swarm, STORE), "1.0.0");
 
     // The only node of the service has a copy.

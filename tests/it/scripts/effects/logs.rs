@@ -42,7 +42,7 @@ async fn a_proxy_may_refuse_requests_until_it_has_found_its_routes() {
 async fn an_update_that_brings_errors_stays_and_exits_with_5() {
     let swarm = shop(SERVED, "env = ['SIM_LOGS=GET /products 500']");
     let said = swarm.at("node-1").run(&UPDATE).await.exit(5);
-    says(&said, &["✖ shop_store: its new tasks failed", "undoes it"]);
+    says(&said, &["✖ shop_store: the new tasks failed", "undoes the change"]);
     assert!(tag(&swarm, STORE) == "1.0.1" && !said.has(NO_TICK) && !said.err.contains("--on-errors"), "{said:?}");
 }
 
@@ -52,7 +52,7 @@ async fn a_proxy_in_another_stack_counts_if_it_keeps_failing_after_the_update() 
         let good = if exit == 0 { "1000@330.. GET / 200" } else { "1000@1..2 GET / 200" };
         let swarm = with_proxy(&["1000@1..305 GET / 200", failures, good]).await;
         let said = swarm.at("node-1").run(&UPDATE).await.exit(exit);
-        assert_eq!(said.has("✖ edge_proxy: since this change, it has failed"), exit == 5, "{said:?}");
+        assert_eq!(said.has("✖ edge_proxy: since this change, the service has failed"), exit == 5, "{said:?}");
         assert_eq!(state(&swarm, "edge_proxy").await == "ok", exit == 0);
     }
 }
@@ -61,11 +61,11 @@ async fn a_proxy_in_another_stack_counts_if_it_keeps_failing_after_the_update() 
 async fn a_repair_reports_on_the_errors_of_another_service() {
     let (going_on, ending) = (format!("1000@100.. {TIMEOUT}"), format!("1000@100..305 {TIMEOUT}"));
     for (lines, exit, verdict, after) in [
-        (&[going_on.as_str()][..], 5, "! edge_proxy: its errors go on, so that was not the cause", "errors"),
+        (&[going_on.as_str()][..], 5, "! edge_proxy: the errors continue, so this change did not fix them", "errors"),
         // No later line shows that the error has stopped, so `status` knows that only from the change.
-        (&[ending.as_str()], 0, "✓ edge_proxy: its errors have stopped: none in", "ok"),
-        (&["1000@100..305 GET / 502", "1000@305.. GET / 200"], 0, "✓ edge_proxy: its errors have stopped: 0 of", "ok"),
-        (&["1000@100..305 GET / 502"], 0, "! edge_proxy: it is too early to tell", "errors"),
+        (&[ending.as_str()], 0, "✓ edge_proxy: the errors have stopped: none in", "ok"),
+        (&["1000@100..305 GET / 502", "1000@305.. GET / 200"], 0, "✓ edge_proxy: the errors have stopped: 0 of", "ok"),
+        (&["1000@100..305 GET / 502"], 0, "! edge_proxy: too early to tell", "errors"),
     ] {
         let swarm = with_proxy(lines).await;
         says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(exit), &[verdict]);
@@ -91,14 +91,14 @@ async fn errors_that_had_stopped_before_a_change_hide_nothing_and_alarm_nobody()
     let swarm = with_proxy(&[&bursts[0], &bursts[1], &format!("1000@305.. {TIMEOUT}")]).await;
     says(
         &swarm.at("node-1").run(&UPDATE).await.exit(5),
-        &["✖ edge_proxy: since this change, it has logged this error"],
+        &["✖ edge_proxy: since this change, the service has logged this error"],
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn status_agrees_that_errors_have_stopped_although_they_came_in_bursts() {
     let swarm = with_proxy(&[&format!("1000@200..210 {TIMEOUT}"), &format!("1000@255..305 {TIMEOUT}")]).await;
-    says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0), &["✓ edge_proxy: its errors have stopped"]);
+    says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0), &["✓ edge_proxy: the errors have stopped"]);
     assert_eq!(state(&swarm, "edge_proxy").await, "ok");
 }
 
@@ -112,6 +112,6 @@ async fn a_drain_compares_the_logs_of_the_tasks_that_it_moves() {
         set_variables(&swarm, STORE, &variables);
         pass(4000).await;
         let said = swarm.at("node-1").run(&["node", "drain", &store_node(&swarm), "--ack"]).await.exit(exit);
-        assert_eq!(said.has("✖ shop_store: its new tasks failed"), exit == 5, "{said:?}");
+        assert_eq!(said.has("✖ shop_store: the new tasks failed"), exit == 5, "{said:?}");
     }
 }

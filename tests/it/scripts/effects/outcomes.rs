@@ -103,7 +103,7 @@ async fn check(kind: Kind) {
         match client {
             Client::StaysFine => assert!(said.took.as_secs() < 20 && !output.contains("! shop_worker"), "{context}"),
             Client::Recovers => assert_eq!(state(&swarm, WORKER).await, "ok", "{context}"),
-            Client::KeepsFailing => assert_eq!(output.contains("not the cause"), is_repair, "{context}"),
+            Client::KeepsFailing => assert_eq!(output.contains("did not fix the cause"), is_repair, "{context}"),
             Client::Breaks => assert!(!is_update || tag(&swarm, STORE) == "1.0.0", "{context}"),
         }
     }
@@ -143,7 +143,7 @@ async fn a_stop_waits_for_its_clients_and_for_nothing_else() {
     let said = operator.run(&["scale", "shop_docs=0", "--ack"]).await.exit(0);
     assert!(said.took.as_secs() < 10, "{said:?}");
     let said = operator.run(&["scale", "shop_store=0", "--ack"]).await.exit(5);
-    says(&said, &["✖ shop_worker: began to crash after this change", "undoes it"]);
+    says(&said, &["✖ shop_worker: began to crash after this change", "undoes the change"]);
     says(&operator.run(&["scale", "shop_store=1"]).await.exit(0), &["✓ shop_worker: works again"]);
 }
 

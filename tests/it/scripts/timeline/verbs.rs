@@ -187,7 +187,7 @@ async fn a_drain_that_pauses_a_rollout_does_not_fail_its_release() {
             pass(30).await;
             assert_eq!(state(&swarm, "s_api").await, "paused");
             assert!(ask(&swarm, &["why", "s_api"]).await.has("pinnace resume s_api --continue"));
-            assert!(operator.run(&["wait", "s", "--rollback"]).await.exit(1).has("continues it"));
+            assert!(operator.run(&["wait", "s", "--rollback"]).await.exit(1).has("continues the update"));
         }
         let verdict = if is_ours { "running" } else { "ran" };
         assert_eq!([tag(&swarm, "s_api").await, result(&swarm, "s_api", "2").await], ["2", verdict]);
@@ -266,7 +266,7 @@ async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
         pass(60).await;
 
         let row = &ask(&swarm, &["status"]).await.exit(1).json()["services"][0];
-        assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace redeploy s_worker"], "{row}");
+        assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace restart s_worker"], "{row}");
         // What is never restarted could still be a long job, so the plan asks before it runs that again.
         let consent: &[&str] = if condition == "none" { &["--ack=will-run-again"] } else { &[] };
         swarm.at("node-1").run(&[&["redeploy", "s_worker"], consent].concat()).await.exit(0);
