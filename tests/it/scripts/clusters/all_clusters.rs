@@ -198,7 +198,7 @@ async fn a_cluster_that_no_longer_answers_keeps_itself_and_the_next_ones_as_they
     desk.press("w a");
     desk.wait("the first cluster", 30, |text| text.contains("▌      ◐  web")).await;
     is_silent.store(true, Ordering::SeqCst);
-    let said = "not applied to shop in edge, shop in lab: cluster edge does not answer";
+    let said = "not applied to shop in edge, shop in lab: cluster edge is not responding";
     desk.wait("the reason", 300, |text| text.contains(said)).await;
     assert!(prod.spec("shop_web").await.contains("app:2@sha256:"));
     assert_eq!([edge.spec("shop_web").await, lab.spec("shop_web").await], before);

@@ -32,29 +32,29 @@ fn states() -> Vec<(&'static str, Trouble, &'static str, &'static str)> {
     let connect = |errno: Errno| Trouble::Connect(errno.raw_os_error());
     vec![
         ("Docker is not installed, or the path is wrong", connect(Errno::NOENT), "does not exist", "installed"),
-        ("you may not use the socket", connect(Errno::ACCESS), "you may not use", "join the group"),
-        ("the engine is stopped", connect(Errno::CONNREFUSED), "nothing listens", "systemctl status docker"),
+        ("you may not use the socket", connect(Errno::ACCESS), "permission denied for", "join the group"),
+        ("the engine is stopped", connect(Errno::CONNREFUSED), "nothing is listening", "systemctl status docker"),
         ("the host does not answer", connect(Errno::HOSTUNREACH), "No route to host", "firewall"),
         (
             "another program listens there",
             Trouble::Answer(200, "<html>"),
-            "not a Docker Engine",
+            "not a Docker daemon",
             "another program listens",
         ),
         (
             "a web server answers there",
             Trouble::Answer(404, "<html>"),
-            "not a Docker Engine",
+            "not a Docker daemon",
             "another program listens",
         ),
-        ("the engine is too old", Trouble::Release("19.03.15"), "is too old", "update the engine"),
+        ("the engine is too old", Trouble::Release("19.03.15"), "is too old", "upgrade Docker"),
         (
             "the engine is too new",
             Trouble::AfterPing(
                 400,
                 r#"{"message":"client version 1.41 is too old. Minimum supported API version is 1.60"}"#,
             ),
-            "no longer understands",
+            "no longer supports the API version",
             "update pinnace",
         ),
         (
@@ -72,7 +72,7 @@ fn states() -> Vec<(&'static str, Trouble, &'static str, &'static str)> {
             "just lost their leader",
             "pinnace tries again",
         ),
-        ("the managers have no majority", Trouble::Swarm(Fault::QuorumLost), "has no leader", "start managers"),
+        ("the managers have no majority", Trouble::Swarm(Fault::QuorumLost), "sees no leader", "start managers"),
     ]
 }
 
@@ -221,21 +221,20 @@ async fn a_leader_is_cut_off() -> Degradation {
 
     let said = operator.run(&["status"]).await.exit(1);
     assert!(
-        said.out.contains("postgres-n1-a") && said.err.contains("does not reach the managers node-2, node-3"),
+        said.out.contains("postgres-n1-a") && said.err.contains("cannot reach the managers node-2, node-3"),
         "{said:?}"
     );
-    assert!(said.err.contains("ask another manager") && said.err.contains("node-2 (10."), "{said:?}");
+    assert!(said.err.contains("connect to another manager") && said.err.contains("node-2 (10."), "{said:?}");
     assert_eq!(operator.run(&["status", "--json"]).await.exit(1).json()["degraded"]["state"], "cut off");
     let refused = operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--ack"]).await.exit(4);
-    assert!(refused.err.contains("not started") && refused.err.contains("ask another manager"), "{refused:?}");
+    assert!(refused.err.contains("not started") && refused.err.contains("connect to another manager"), "{refused:?}");
     assert!(operator.writes().is_empty(), "nothing is sent that cannot work");
 
     // It gives up its office, and lists are not answered any more.
     swarm.fault(Fault::QuorumLost);
     desk.wait("the end of the answers", 60, |text| {
         let text = flat(text);
-        text.contains("data is")
-            && text.contains("node-1 does not reach the managers node-2, node-3, and has no leader")
+        text.contains("data is") && text.contains("node-1 cannot reach the managers node-2, node-3, and has no leader")
     })
     .await;
     swarm.fault(Fault::QuorumBack);
@@ -274,9 +273,9 @@ async fn answers_take_long() -> Degradation {
     desk.press("j");
     swarm.fault(Fault::SlowAnswers { seconds: 4.0 });
     let limit = wait_for_limit(&mut desk, "slow", 30).await;
-    assert!(limit.describe(0).contains("answers take up to 4 s since"), "{limit:?}");
+    assert!(limit.describe(0).contains("responses have taken up to 4 s since"), "{limit:?}");
     let said = operator.run(&["status"]).await;
-    assert!(said.err.contains("answers take up to 4 s since"), "{said:?}");
+    assert!(said.err.contains("responses have taken up to 4 s since"), "{said:?}");
     // Nobody is at the keys, and it is still said for no longer than it lasts.
     desk.idle(180).await;
     swarm.fault(Fault::SlowAnswers { seconds: 0.0 });
@@ -349,9 +348,9 @@ async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
     desk.wait("the end of the answers", 90, |text| text.contains("data is")).await;
     desk.press("R");
     desk.idle(30).await;
-    assert!(desk.text().contains("Cluster sim does not answer; nothing can be applied now"), "{}", desk.text());
+    assert!(desk.text().contains("Cluster sim is not responding; nothing can be applied now"), "{}", desk.text());
     desk.press("a");
-    assert!(desk.text().contains("apply: cluster sim does not answer"), "{}", desk.text());
+    assert!(desk.text().contains("apply: cluster sim is not responding"), "{}", desk.text());
     swarm.fault(Fault::QuorumBack);
     desk.wait("the plan", 60, |text| text.contains("preview") && !text.contains("nothing can be applied")).await;
 }

@@ -9,7 +9,7 @@ const PAGE: &str = "<html><body><h1>403 Forbidden</h1>\nRequest forbidden by adm
 /// Checks that neither a page nor a claim of absence was printed.
 fn is_honest(said: &Said) {
     let text = format!("{}{}", said.out, said.err);
-    for wrong in ["<", "no changes yet", "no group has pins", "no pin is in force"] {
+    for wrong in ["<", "no changes yet", "nothing is pinned", "has no pins"] {
         assert!(!text.contains(wrong), "`{wrong}` in {said:?}");
     }
 }
@@ -45,12 +45,12 @@ async fn without_configs_the_journal_is_unknown() {
         operator.run(&["apply", "shop", "--pin", &pin, "--ack", "--settle", "0", "--journal", "disk"]).await.exit(0);
 
         let mut desk = Desk::open(&operator, (120, 40));
-        let unknown = |text: &str| text.contains("changes, pins and drift are not known") && !text.contains('<');
+        let unknown = |text: &str| text.contains("cannot read changes, pins or drift") && !text.contains('<');
         desk.wait("the banner", 30, unknown).await;
         for (key, wanted) in [
-            ("h", "the changes are not known"),
-            ("B", "changes, pins and drift are not known"),
-            ("p", "the pins in force are not known"),
+            ("h", "the history is unavailable"),
+            ("B", "cannot read changes, pins or drift"),
+            ("p", "the current pins are unavailable"),
         ] {
             desk.press(key);
             desk.wait(wanted, 30, |text| text.contains(wanted) && !text.contains("no change")).await;

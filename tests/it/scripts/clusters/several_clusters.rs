@@ -184,7 +184,7 @@ async fn the_console_finds_the_same_in_all_clusters() {
         );
         // The third image does not name its base.
         let open =
-            text.lines().filter(|line| line.contains("││? ") || line.contains("eu-3 cluster  1 service not known"));
+            text.lines().filter(|line| line.contains("││? ") || line.contains("eu-3 cluster  1 service not checked"));
         assert_eq!(open.count(), if term.starts_with("base:") { 2 } else { 0 }, "{term}:\n{text}");
     }
 }
@@ -203,7 +203,11 @@ async fn reading_commands_answer_for_each_cluster_and_writing_ones_refuse() {
     assert_eq!(json["clusters"].as_array().unwrap().len(), 12);
     assert_eq!(json["clusters"][0]["output"]["services"].as_array().unwrap().len(), 2);
     let refused = run(&all, &["rollback", "shop_api", "--all"]).await.exit(2);
-    assert!(refused.err.contains("this command works on one cluster\nhint: repeat it"), "{}", refused.err);
+    assert!(
+        refused.err.contains("this command works on one cluster at a time\nhint: run it once for each cluster"),
+        "{}",
+        refused.err
+    );
     let none = run(&all[..2], &["check", "stack/none", "--all"]).await.exit(2);
     assert!(none.out.contains("cluster eu-1: "), "{}", none.out);
 }

@@ -47,7 +47,7 @@ async fn drift_goes_back_to_its_pin_by_a_verb() {
     meddle(&swarm, "shop_a", &three, Some("com.docker.stack.image=r.example:5000/app:1"));
     tokio::time::sleep(Duration::from_secs(30)).await;
     let said = told(&operator).await.unwrap();
-    assert!(said.contains("pinned to 2, runs 1: likely changed by `docker stack deploy`, seen since"), "{said}");
+    assert!(said.contains("pinned to 2, but runs 1: likely changed by `docker stack deploy`, seen since"), "{said}");
     assert!(said.contains("last matched"), "{said}");
     // Without an edit no plan is made, with or without drift.
     let nothing = operator.run(&["apply", "shop", "--json"]).await.exit(0).json();

@@ -60,7 +60,7 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
     assert_eq!(words.len(), 4, "{words:?}");
     let text = operator.run(&["history"]).await.exit(0).out;
     assert!(text.contains("deployed  shop_a: 2 (was bad)"), "{text}");
-    assert!(text.contains("drained   node-3: gets no tasks · by another tool"), "{text}");
+    assert!(text.contains("drained   node-3: runs no tasks · by another tool"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -198,12 +198,12 @@ async fn without_a_majority_nothing_is_begun() {
     desk.plan("2").await;
     swarm.fault(Fault::QuorumLost);
     desk.press("s a");
-    desk.wait("the refusal", 60, |text| text.contains("this manager has no leader")).await;
+    desk.wait("the refusal", 60, |text| text.contains("this manager sees no leader")).await;
     assert!(operator.calls().iter().all(|call| !call.is_write()));
     assert!(!operator.home().join("state").join("sim.jsonl").exists());
     let said = operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2")]).await.exit(4);
     assert!(
-        said.err.contains("this manager has no leader") && said.err.contains("start managers until"),
+        said.err.contains("this manager sees no leader") && said.err.contains("start managers until"),
         "{}",
         said.err
     );
@@ -220,7 +220,7 @@ async fn writes_that_hang_are_told_and_waited_for() {
         Act::Pass
     });
     let said = operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("problem: the manager answers reads but no writes"), "{}", said.out);
+    assert!(said.out.contains("problem: the manager answers reads but not writes"), "{}", said.out);
     assert!(said.took > Duration::from_secs(40), "{:?}", said.took);
 }
 
@@ -241,7 +241,7 @@ async fn a_journal_on_disk_needs_no_configs_and_says_what_that_means() {
     let pin = format!("a={HUB}/app:2");
     let apply = ["apply", "shop", "--pin", &pin, "--settle", "0"];
     let done = first.run(&[&apply[..], &ON_DISK].concat()).await.exit(0);
-    assert!(done.err.contains("another manager sees neither them"), "{}", done.err);
+    assert!(done.err.contains("other machines cannot see past or running changes"), "{}", done.err);
     assert!(swarm.configs("pinnace.").await.is_empty());
     let history = async |operator: &Operator, on: &[&str]| {
         let history = operator.run(&[&["history", "shop", "--json"], on].concat()).await.exit(0).json();

@@ -54,20 +54,14 @@ fn forged(group: &GroupKey, first: &str) -> Vec<Forged> {
         next,
         repair,
     };
-    let blocked = Next::Refused("has the next number of the group");
+    let blocked = Next::Refused("occupies the next change number");
     vec![
         entry(ticket("2"), json!({}), "x".into(), blocked, "remove"),
         entry(ticket("2"), labels(group, "x", &[("pinnace.group", "0")]), data("x"), blocked, "remove"),
         entry(ticket("02"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
         entry(ticket("18446744073709551615"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
         // A second ticket of the same change.
-        entry(
-            ticket("2"),
-            labels(group, first, &[]),
-            data(first),
-            Next::Refused("pins in force are not known"),
-            "remove",
-        ),
+        entry(ticket("2"), labels(group, first, &[]), data(first), Next::Refused("current pins are unknown"), "remove"),
         entry(
             ticket("2"),
             labels(group, "x", &[("pinnace.v", "99"), ("pinnace.state", "running")]),
@@ -103,7 +97,7 @@ async fn a_forged_entry_stops_nothing_else_and_can_be_repaired() {
         let pin = |member: &str| format!("{member}={HUB}/app:2");
         operator.run(&["apply", "shop", "--pin", &pin("a"), "--settle", "0", "--ack"]).await.exit(0);
         let sound = operator.run(&["journal", "check"]).await.exit(0);
-        assert!(sound.out.contains("every entry of the journal can be read"), "{sound:?}");
+        assert!(sound.out.contains("all journal entries are readable"), "{sound:?}");
         let history = operator.run(&["history", "shop", "--json"]).await.exit(0).json();
         let first = history["changes"][0]["id"].as_str().unwrap();
         let Some(Forged { name, labels, data, next, repair }) = forged(&group, first).into_iter().nth(nth) else {
@@ -169,7 +163,7 @@ async fn a_lost_record_is_written_again() {
     let said = second.run(&["resume", &change, "--continue"]).await.exit(3);
     assert!(said.err.contains("`pinnace journal check`"), "{said:?}");
     let said = second.run(&["journal", "repair", "--yes"]).await.exit(0);
-    assert!(said.out.contains("run `pinnace journal repair` where it was started"), "{said:?}");
+    assert!(said.out.contains("run `pinnace journal repair` on the machine where the change was started"), "{said:?}");
     first.run(&["journal", "repair", "--yes"]).await.exit(0);
     second.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
 }
@@ -212,7 +206,7 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     desk.press("/");
     desk.type_in("shop_a");
     desk.press("enter g g R");
-    desk.wait("the warning", 20, |text| text.contains("! Only the journal says") && text.contains("by eve")).await;
+    desk.wait("the warning", 20, |text| text.contains("! The only evidence that") && text.contains("by eve")).await;
 }
 
 fn store_ticket(swarm: &Swarm, group: &str, edits: &[(&str, &str)]) -> String {
@@ -237,7 +231,7 @@ async fn the_entries_of_a_vanished_group_go_only_with_consent() {
     kept.push(store_ticket(&swarm, "stack/newer", &[("pinnace.v", "99")]));
     kept.sort();
     let status = operator.run(&["status"]).await;
-    assert!(!status.err.contains("a change of"), "{status:?}");
+    assert!(!status.err.contains("a change to"), "{status:?}");
 
     let before = swarm.configs("pinnace.").await;
     let shown = operator.run(&["journal", "repair"]).await.exit(3);

@@ -105,7 +105,10 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
         [&own["services"][0]["returned"], &rollback].map(|it| Time::parse(it["at"].as_str().unwrap()).unwrap());
     assert!(one.since(other) + other.since(one) < Duration::from_secs(5), "{own}");
     let text = operator.run(&["status", "shop"]).await.exit(1).out;
-    assert!(text.contains("1.1.0 is back after ") && text.contains(&format!("m ago: {REASON}")), "{text}");
+    assert!(
+        text.contains("1.1.0 is deployed again, although ") && text.contains(&format!("m ago: {REASON}")),
+        "{text}"
+    );
     operator.run(&["status", "admin"]).await.exit(0);
 
     let spec = swarm.spec("shop_api").await;
@@ -114,7 +117,7 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
     assert_eq!(swarm.spec("shop_api").await, spec);
     let history = operator.run(&["history", "shop"]).await.out;
     assert!(history.contains("accept what is back in shop_api"), "{history}");
-    assert!(operator.run(&["pins"]).await.out.contains("no group has pins"));
+    assert!(operator.run(&["pins"]).await.out.contains("nothing is pinned"));
     let again = operator.run(&["apply", "shop", "--drift=accept", "--json"]).await.exit(0).json();
     assert_eq!(again["outcome"], "nothing-to-do");
 }
@@ -198,18 +201,21 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         let (mut desk, mut other) = (Desk::open(&operator, size), Desk::open(&swarm.at("node-2"), size));
         desk.wait("a healthy swarm", 10, |text| text.contains("4 services healthy")).await;
         post(&swarm, "1.1.0", &["A=1"]);
-        desk.wait("the row", 3, |text| text.contains("1.1.0 is back after ") && text.contains(REASON)).await;
+        desk.wait("the row", 3, |text| text.contains("1.1.0 is deployed again, although ") && text.contains(REASON))
+            .await;
         desk.wait("the rollout's end", 60, |text| !text.contains("updating")).await;
         other.wait("the count", 10, |text| text.contains("1 of 4") && text.contains("needs attention")).await;
         desk.run_action(Action::NextTrouble);
         desk.wait("the key", 10, |text| text.contains("A accept")).await;
         desk.press("A");
         desk.wait("the plan", 30, |text| text.contains("preview")).await;
-        assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
+        assert!(desk.text().contains("accepts that 1.1.0 is deployed again"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 60, |text| text.contains("Done.") && !text.contains('✖')).await;
         other
-            .wait("the other console", 30, |text| text.contains("4 services healthy") && !text.contains("is back"))
+            .wait("the other console", 30, |text| {
+                text.contains("4 services healthy") && !text.contains("is deployed again")
+            })
             .await;
     }
 }
@@ -221,10 +227,11 @@ async fn it_is_seen_from_another_cluster_and_found_by_the_filter() {
     let mut desk = Desk::over(&[("eu", &first.given), ("us", &second.given)], (120, 40), "");
     desk.wait("the other cluster", 10, |text| crate::scripts::clusters::all_clusters::is_listed(text, "us", "1")).await;
     desk.run_action(Action::FlatList);
-    desk.wait("its row", 10, |text| text.contains("1.1.0 is back after ") && !text.contains("shop_web")).await;
+    desk.wait("its row", 10, |text| text.contains("1.1.0 is deployed again, although ") && !text.contains("shop_web"))
+        .await;
     let mut desk = Desk::open(&second, (80, 24));
     desk_at(&mut desk, "state:returned").await;
-    assert!(desk.text().contains("1.1.0 is back after "), "{}", desk.text());
+    assert!(desk.text().contains("1.1.0 is deployed again, although "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
@@ -279,7 +286,10 @@ async fn a_variable_that_was_rolled_back_is_named_without_its_value() {
     deploy(&swarm, "1.0.0", &["A=1", BAD]).await;
     let back = status(&swarm).await.1["returned"].clone();
     assert_eq!((&back["image"], &back["parts"]), (&Value::Null, &json!(["environment.SIM_BEHAVIOUR"])));
-    assert!(back["text"].as_str().unwrap().starts_with("the change of SIM_BEHAVIOUR is back after "), "{back}");
+    assert!(
+        back["text"].as_str().unwrap().starts_with("the change to SIM_BEHAVIOUR is deployed again, although "),
+        "{back}"
+    );
     follow(&operator, "rollback").await;
     assert_quiet(&swarm).await;
 
@@ -331,7 +341,7 @@ async fn a_variable_that_is_back_in_a_healthy_service_is_undone_by_its_revision(
     deploy(&swarm, "1.0.0", &["A=2"]).await;
     let said = operator.run(&["status"]).await.exit(1);
     assert!(
-        said.out.contains("the change of A is back after ") && !said.err.contains("pinnace rollback"),
+        said.out.contains("the change to A is deployed again, although ") && !said.err.contains("pinnace rollback"),
         "{}",
         said.err
     );

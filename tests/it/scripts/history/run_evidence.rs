@@ -153,12 +153,10 @@ async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     desk.press("enter g g j");
     desk.wait("what the key does", 30, |text| text.contains("roll back to 1")).await;
     desk.press("B");
-    desk.wait("the list", 30, |text| text.contains("not known, rollback target")).await;
+    desk.wait("the list", 30, |text| text.contains("unknown, rollback target")).await;
     desk.press("enter");
-    desk.wait("the plan", 30, |text| {
-        text.contains("preview") && text.contains("! 1 is not known to have run well here")
-    })
-    .await;
+    desk.wait("the plan", 30, |text| text.contains("preview") && text.contains("! 1 is not known to have worked here"))
+        .await;
     desk.press("a");
     desk.wait("the warning holds it", 30, |text| text.contains("acknowledge")).await;
     desk.press("w a");
@@ -179,7 +177,7 @@ async fn an_image_whose_tasks_another_client_removed_is_not_known_to_run() {
         scale(&swarm, "shop_a", 0);
     };
     let (said, ()) = tokio::join!(operator.run(&args), stop);
-    assert!(said.out.contains("another tool set 0 replicas") && said.code != Some(0), "{said:?}");
+    assert!(said.out.contains("another tool scaled the service to 0") && said.code != Some(0), "{said:?}");
     assert_eq!(candidates(&operator).await, rows(&[("2", "unknown"), ("1", "ran")]));
 }
 

@@ -56,7 +56,7 @@ async fn the_last_edit_before_pinnace_was_started_is_known_from_the_engine() {
     edit(&swarm, "worker", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = serde_json::json!(["TOKEN=s3cret"]));
     tokio::time::sleep(Duration::from_secs(600)).await;
     let both = [
-        row("scaled", "db-proxy: 3 replicas → 0 replicas (maybe earlier)"),
+        row("scaled", "db-proxy: 3 replicas → 0 replicas (possibly earlier)"),
         row("edited", "worker: environment (TOKEN)"),
     ];
     assert_eq!(events(&operator).await, both);
@@ -108,16 +108,16 @@ async fn a_console_shows_all_that_others_do_to_services_once_and_no_value_of_a_v
     desk.press("v");
     let text = desk.text();
     for line in [
-        ["removed", "worker", "its image was r.example:5000/app:1"],
+        ["removed", "worker", "last image was r.example:5000/app:1"],
         ["created", "helper", "with r.example:5000/app:1"],
-        ["restarted", "db-proxy", "new tasks ordered"],
+        ["restarted", "db-proxy", "forced restart"],
         ["edited", "db-proxy", "environment (LOG_LEVEL, MODE)"],
         ["scaled", "db-proxy", "3 replicas → 1 replica"],
         ["deployed", "shop", "a: 2 (was 1); 1 replica → 2 replicas"],
     ] {
         assert!(text.lines().any(|shown| line.iter().all(|word| shown.contains(word))), "{line:?}\n{text}");
     }
-    assert!(!text.lines().any(|row| row.contains(": 3") && row.contains("(maybe")), "{text}");
+    assert!(!text.lines().any(|row| row.contains(": 3") && row.contains("(possibly")), "{text}");
     desk.hang_up().await;
 
     let all = events(&operator).await;
@@ -147,7 +147,7 @@ async fn the_timeline_reads_the_changes_that_may_have_edited_a_service() {
     let mut desk = Desk::open(&swarm.at("node-2"), (120, 24));
     desk.pass(5000, |_| ()).await;
     desk.press("v");
-    desk.wait("the edit", 10, |text| text.contains("a: 1 replica → 0 replicas (maybe earlier)")).await;
+    desk.wait("the edit", 10, |text| text.contains("a: 1 replica → 0 replicas (possibly earlier)")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -171,7 +171,7 @@ async fn removals_and_scalings_that_nobody_watched_are_told_once() {
     desk.hang_up().await;
     let all = [
         row("scaled", "db-proxy: 4 replicas → 0 replicas"),
-        row("scaled", "db-proxy: 0 replicas → 2 replicas (maybe earlier)"),
+        row("scaled", "db-proxy: 0 replicas → 2 replicas (possibly earlier)"),
         row("removed", "b: the whole service"),
     ];
     assert_eq!(events(&operator).await, all);

@@ -7,7 +7,7 @@ use crate::scripts::databases::nodes_and_registry;
 use crate::scripts::keys::Desk;
 use crate::scripts::{HUB, Swarm};
 
-const ROUTINE: [&str; 4] = ["/TaskTemplate", "if it fails", "unless cached", "on failure Docker"];
+const ROUTINE: [&str; 4] = ["/TaskTemplate", "if the update fails", "if not cached", "if a task fails, Docker"];
 
 fn swarm(more: &str) -> Swarm {
     let mut text = nodes_and_registry(4);
@@ -29,11 +29,14 @@ async fn plan(swarm: &Swarm, keys: &str) -> Desk {
 async fn a_harmless_plan_fits_and_has_no_warning() {
     let swarm = swarm("");
     swarm.at("node-1").run(&["apply", "web", &format!("--pin={HUB}/app:2")]).await.exit(0);
-    for (keys, title) in [("R", "Roll back web to app:1"), ("d", "Redeploy web"), ("+", "Scale web to 5 replicas")] {
+    for (keys, title) in [("R", "Roll back web to app:1"), ("d", "Restart web"), ("+", "Scale web to 5 replicas")] {
         let mut desk = plan(&swarm, keys).await;
         let text = desk.text();
         assert!(desk.lines()[1].contains(title) && desk.lines()[1].contains("about "), "{text}");
-        assert!(!ROUTINE.iter().chain(&["│ ! ", " more; "]).any(|noise| text.contains(noise)), "{text}");
+        assert!(
+            !ROUTINE.iter().chain(&["if this step fails", "│ ! ", " more; "]).any(|noise| text.contains(noise)),
+            "{text}"
+        );
         desk.press("D");
         assert!(desk.text().contains("edits    /") && desk.text().contains("effect   "), "{}", desk.text());
     }
@@ -59,7 +62,7 @@ async fn each_warning_of_a_drain_is_on_the_first_screen_once_with_its_hint() {
         assert_eq!(text.matches("\n│ ! ").count(), warnings, "{text}");
         let words = text.replace('│', "");
         let words = words.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(words.matches("or another one accepts it").count(), warnings, "{text}");
+        assert_eq!(words.matches("or another node can run it").count(), warnings, "{text}");
     }
 }
 
@@ -98,8 +101,11 @@ fn verbs_print_short_lines_and_the_rest_when_asked() {
     let machine = Machine::start();
     let short = machine.says("pinnace apply shop_a --pin $A:2 --settle 0", 0, "Update shop_a to app:2 · about").out;
     assert!(short.lines().count() < 16, "{short}");
-    assert!(short.contains("no health check, so Docker may replace 2 of 3 tasks"), "{short}");
-    assert!(!ROUTINE.iter().chain(&["starting …", "\x1b"]).any(|noise| short.contains(noise)), "{short}");
+    assert!(short.contains("no health check: a broken image could replace 2 of 3 tasks"), "{short}");
+    assert!(
+        !ROUTINE.iter().chain(&["if this step fails", "starting …", "\x1b"]).any(|noise| short.contains(noise)),
+        "{short}"
+    );
     let long = machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --verbose", 0, "shop_b: starting …").out;
     assert!(ROUTINE.iter().all(|note| long.split_whitespace().collect::<Vec<_>>().join(" ").contains(note)), "{long}");
 }

@@ -107,7 +107,7 @@ async fn digits_that_name_no_build_or_several_plan_nothing() {
 async fn a_rollback_says_what_is_special_about_a_commit() {
     let operator = Swarm::of(&commits(6)).at("node-1");
     says(&operator.run(&["rollback", "shop_api", "--dry-run", "--to", &short(2)]).await, "is an older build");
-    says(&operator.run(&["rollback", "shop_api", "--to", &short(5)]).await.exit(1), "that is the image which runs");
+    says(&operator.run(&["rollback", "shop_api", "--to", &short(5)]).await.exit(1), "this image is already running");
     says(&operator.run(&["plan", "shop_api", "--pin", &short(2)[..5]]).await.exit(1), "at least 7 digits");
 }
 
@@ -201,7 +201,8 @@ async fn all_dates_are_read_and_a_sample_is_no_offer() {
 
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the way to the other dates", 60, |text| text.contains("commits have no date yet: ctrl-r reads")).await;
+    desk.wait("the way to the other dates", 60, |text| text.contains("commits have no date yet: press ctrl-r to load"))
+        .await;
     desk.press("ctrl-r");
     desk.wait("all dates", 60, |text| !text.contains("no date yet") && text.contains(&short(1100))).await;
     desk.press("esc");
@@ -215,11 +216,11 @@ async fn all_dates_are_read_and_a_sample_is_no_offer() {
 async fn a_registry_that_counts_pulls_is_asked_only_for_the_rows_in_sight() {
     let swarm = Swarm::of(&commits(60).replace("insecure = true", "insecure = true\nallowance = '100;w=21600'"));
     let (operator, requests) = RegistryRequests::of(&swarm);
-    says(&operator.run(&["outdated"]).await, "counts each as a pull");
+    says(&operator.run(&["outdated"]).await, "counts each date lookup as a pull");
     assert_eq!(requests.take_pulls(), 0);
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the reason", 60, |text| text.contains("counts each as a pull")).await;
+    desk.wait("the reason", 60, |text| text.contains("counts each lookup as a pull")).await;
     desk.idle(30).await;
     assert!(requests.take_pulls() <= 14);
 }
@@ -230,7 +231,7 @@ async fn a_429_ends_the_reading() {
     let (operator, requests) = RegistryRequests::of(&swarm);
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the first dates", 60, |text| text.contains("ctrl-r reads")).await;
+    desk.wait("the first dates", 60, |text| text.contains("press ctrl-r to load")).await;
     let fault = Fault::Registry { host: HUB.to_owned(), how: Misbehaviour::Limited, seconds: 0.0 };
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
     requests.take();
@@ -263,7 +264,7 @@ async fn a_refresh_holds_nothing_back_and_a_rollback_does() {
     assert_eq!(runs(&swarm, "shop_web").await, first);
     says(&operator.run(&gate).await.exit(1), "brings-back");
     let row = outdated(&operator, &[]).await;
-    assert_eq!((&row["offers"], &row["unknown"]), (&json!([]), &json!("the tag names no version")));
+    assert_eq!((&row["offers"], &row["unknown"]), (&json!([]), &json!("the tag has no version number")));
 }
 
 #[tokio::test(start_paused = true)]

@@ -170,7 +170,7 @@ async fn no_image_is_the_manifests() {
             (&unit["service"], &unit["action"], &unit["from"]["image"]),
             (&json!(service), &json!("none"), &json!(MANIFEST))
         );
-        assert_eq!(unit["reasons"][0], "by the group's pin: the manifest's image for 17.9_5 (built in)");
+        assert_eq!(unit["reasons"][0], "set by the group's pin: the manifest's image for 17.9_5 (built in)");
     }
     // No warning is shown, neither for the running images nor for the pin `manifest`.
     let mut desk = script.pins((200, 40)).await;
@@ -202,7 +202,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
         format!(
             "image \"{image}\" could not be verified: ghcr.io has no `my-custom-image` of `pgedge/pgedge-postgres`"
         ),
-        "not the manifest image for 17.9_5, which is 17.9-spock5.0.6-standard-2".to_owned(),
+        "the version manifest lists another image for 17.9_5: 17.9-spock5.0.6-standard-2".to_owned(),
     ] {
         assert_eq!(messages.iter().filter(|message| **message == told).count(), 1, "{told}: {messages:#?}");
     }
@@ -358,7 +358,9 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
             assert_eq!(unit["reasons"], json!([reason]));
         }
         let told = plan["findings"].as_array().unwrap().iter().find(|finding| finding["code"] == "falls-back").unwrap();
-        let message = format!("its pin is cleared: falls back to {MANIFEST}, the manifest image for 17.9_5 (built in)");
+        let message = format!(
+            "the pin is cleared: the service falls back to {MANIFEST}, the manifest image for 17.9_5 (built in)"
+        );
         assert_eq!((&told["message"], &told["subject"]), (&json!(message), &json!(N1)));
         // The console shows the same while the user types, before any plan.
         let mut desk = script.pins((200, 40)).await;
@@ -389,7 +391,7 @@ async fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let told = script.json(&["check", "shop", "--unpin", "web"], 0).await;
     let falls = told["findings"].as_array().unwrap().iter().find(|finding| finding["code"] == "falls-back").unwrap();
     let message = falls["message"].as_str().unwrap();
-    assert_eq!(message, format!("its pin is cleared: keeps what it runs, {runs}"));
+    assert_eq!(message, format!("the pin is cleared: the service keeps running {runs}"));
     let (spec, tasks) = (script.swarm.spec("shop_web").await, script.swarm.tasks(&["shop_web"]).await);
     let plan = script.json(&["plan", "shop", "--unpin", "web"], 0).await;
     let unit = &plan["units"][0];

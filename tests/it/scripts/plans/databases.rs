@@ -254,7 +254,7 @@ async fn members_of_a_database_in_a_stack_go_by_role_and_not_unasked() {
         let operator = swarm.at("node-1");
         let refused = operator.run(&apply).await.exit(3);
         assert!(refused.out.contains("warning roles-unknown") && refused.err.contains("`--step`"), "{refused:?}");
-        assert_eq!(refused.out.contains("they have no health check"), more.is_empty(), "{}", refused.out);
+        assert_eq!(refused.out.contains("with no health check"), more.is_empty(), "{}", refused.out);
         assert!(operator.writes().is_empty());
         let paused = operator.run(&[&apply[..], &["--ack", "--step", "--json"]].concat()).await.exit(5).json();
         let units = paused["plan"]["units"].as_array().unwrap().iter();
@@ -289,7 +289,7 @@ async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order()
     let apply = ["apply", "m", &pins[0], &pins[1], "--ack", "--settle", "1"];
     let failing = swarm(&stack);
     let said = failing.at("node-1").run(&apply).await.exit(5);
-    assert!(said.out.contains("because the previous image may not read the data"), "{}", said.out);
+    assert!(said.out.contains("because the previous image may no longer be able to read the data"), "{}", said.out);
     assert_eq!(failing.tasks(&["m_db"]).await[0].2, failing.image("mongo:7.0.1").1);
 
     let paused = swarm(&stack);
@@ -297,7 +297,14 @@ async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order()
     operator.run(&[&apply[..], &["--step"]].concat()).await.exit(5);
     let history = operator.run(&["history", "m", "--json"]).await.exit(0).json();
     let change = history["changes"][0]["id"].as_str().unwrap();
-    assert!(operator.run(&["resume", change]).await.exit(3).out.contains("may not read the data"));
+    assert!(
+        operator
+            .run(&["resume", change])
+            .await
+            .exit(3)
+            .out
+            .contains("may not be able to read the newer version's data")
+    );
     assert!(operator.run(&["resume", change, "--roll-back"]).await.exit(3).err.contains("`--ack`"));
     assert_eq!(paused.tasks(&["m_db"]).await[0].2, paused.image("mongo:7.0.1").1);
     operator.run(&["resume", change, "--roll-back", "--ack", "--settle", "1"]).await.exit(0);

@@ -56,7 +56,7 @@ async fn a_rule_of_trust_is_never_lost_in_silence() {
     }
     let idle = config("[[trust]]", "");
     let said = operator.run(&[&idle, "check", "shop", &good]).await.exit(0);
-    says(&said, "covers no image");
+    says(&said, "matches no image");
     says(&said, "covered 0 of 1 image");
     says(
         &operator.run(&[&idle, "plan", "shop", &format!("--pin=api={HUB}/shop/api:1.2")]).await,
@@ -86,7 +86,7 @@ async fn each_command_warns_once_of_a_mistake_in_the_configuration() {
 #[tokio::test(start_paused = true)]
 async fn a_spec_that_would_be_ignored_is_refused() {
     let pin = format!("--pin=api={HUB}/shop/api:1.2");
-    says(&shop().run(&["apply", "shop", &pin, "--spec=db.json", "--ack"]).await.exit(1), "`--spec` is only for");
+    says(&shop().run(&["apply", "shop", &pin, "--spec=db.json", "--ack"]).await.exit(1), "`--spec` only applies to");
 }
 
 #[tokio::test(start_paused = true)]

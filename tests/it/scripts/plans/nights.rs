@@ -33,10 +33,10 @@ async fn the_versions_behind_a_moving_tag_decide_and_are_named() {
         ("2.11.3", "", ""),
         ("2.12.0", "", ""),
         ("2.11.3", patch, ""),
-        ("2.12.0", patch, "held s_a: latest (2.12.0) is beyond the label `pinnace.update=patch`"),
-        ("2.11.3", digest, "held s_a: latest (2.11.3) is beyond the label `pinnace.update=digest`"),
+        ("2.12.0", patch, "held s_a: latest (2.12.0) is not allowed by the label `pinnace.update=patch`"),
+        ("2.11.3", digest, "held s_a: latest (2.11.3) is not allowed by the label `pinnace.update=digest`"),
         ("3.6.12", "", "held s_a: `latest` moved from 2.11.2 to 3.6.12, a new major version"),
-        ("1.9.9", "", "left-out s_a: what `latest` names now is an older version"),
+        ("1.9.9", "", "left-out s_a: the current build of `latest` is an older version"),
     ] {
         for is_stated in [false, true] {
             let operator = Swarm::of(&moved("2.11.2", new, labels, is_stated).text).at("node-1");
@@ -62,7 +62,10 @@ async fn a_major_version_stays_held_behind_many_newer_tags_and_can_be_taken_by_h
         fleet = fleet.image(&format!("app:3.{minor}.0"), "20d", "");
     }
     let operator = Swarm::of(&fleet.text).at("node-1");
-    says(&operator.run(&["refresh"]).await.exit(0), "a new major version; `pinnace apply s_a --pin latest` takes it");
+    says(
+        &operator.run(&["refresh"]).await.exit(0),
+        "a new major version; `pinnace update s_a --image latest` updates it",
+    );
     operator.run(&["apply", "s", "--update=patch"]).await.exit(0);
     assert!(operator.writes().is_empty());
     operator.run(&["apply", "s_a", "--pin", "latest"]).await.exit(0);
@@ -174,13 +177,16 @@ async fn an_update_waits_for_its_backup_on_any_node() {
             assert!(!operator.run(&["rollback", "s_a"]).await.exit(0).has("back up"));
             continue;
         }
-        says(&said, "s_a: not started: its `pinnace.backup` command exits with 3");
+        says(&said, "s_a: not started: the `pinnace.backup` command exits with 3");
         assert_eq!(fleet.patches(&swarm).await, "01");
         assert_eq!(outcomes(&operator.run(&["refresh", "--json"]).await.exit(1).json()), ["not-started"]);
         let refused = operator.run(&["apply", "s_a", "--pin", "1.0.1"]).await.exit(1).err;
         assert!(refused.contains("`--allow no-backup`") && !refused.contains("pinnace why"), "{refused}");
         says(&operator.run(&["refresh", "--undo", "--dry-run"]).await, "Roll back s_b");
-        says(&operator.run(&["apply", "s_a", "--pin", "1.0.1", "--allow", "no-backup"]).await.exit(0), "does not run");
+        says(
+            &operator.run(&["apply", "s_a", "--pin", "1.0.1", "--allow", "no-backup"]).await.exit(0),
+            "command is skipped",
+        );
         says(&operator.run(&["history", "s"]).await, "allowed no-backup");
         assert_eq!(fleet.patches(&swarm).await, "11");
     }
@@ -232,7 +238,7 @@ async fn an_inherited_date_is_no_age() {
         let fleet = fleet.with(&push("app:1.0.1", created, &format!("base = '{HUB}/base:1'\n{more}")));
         let swarm = Swarm::of(&fleet.service("s_a", "app", "labels = { 'pinnace.min-age' = '3d' }").text);
         let said = swarm.at("node-1").run(&["refresh", "--dry-run"]).await;
-        assert_eq!(said.has("the age of 1.0.1 is not known"), !is_taken, "{created} {more}: {said:?}");
+        assert_eq!(said.has("the age of 1.0.1 is unknown"), !is_taken, "{created} {more}: {said:?}");
         assert_eq!(said.has("1 update"), is_taken);
     }
 }

@@ -46,7 +46,7 @@ async fn each_level_is_named_and_what_was_rolled_back_is_not() {
     let operator = shop().at("node-1");
     assert_eq!(outdated(&operator, "shop_api").await, json!([false, "1.6.2", "1.99.0", "2.0.0"]));
     assert_eq!(outdated(&operator, "shop_web").await, json!([true, null, null, null]));
-    says(&operator.run(&["outdated", "--details"]).await.exit(0), "1.99.0 was built before what runs");
+    says(&operator.run(&["outdated", "--details"]).await.exit(0), "1.99.0 is older than the running image");
     pin(&operator, "1.6.2").await;
     operator.run(&["rollback", "shop_api", "--ack"]).await.exit(0);
     assert_eq!(outdated(&operator, "shop_api").await[1], "1.6.1");
@@ -72,7 +72,7 @@ async fn an_update_takes_its_level_and_leaves_data_and_stray_tags_alone() {
 async fn a_registry_that_is_down_is_not_taken_for_one_without_news() {
     let swarm = shop();
     down(&swarm, HUB);
-    says(&swarm.at("node-1").run(&["outdated"]).await.exit(1), "newer tags are not known: ");
+    says(&swarm.at("node-1").run(&["outdated"]).await.exit(1), "newer tags are unknown: ");
     says(&swarm.at("node-1").run(&["apply", "shop", "--update", "patch"]).await.exit(1), "error not-updated");
 }
 
@@ -190,6 +190,6 @@ async fn what_a_tag_names_is_kept_and_is_no_update_if_it_is_older() {
     let operator = swarm.at("node-1");
     says(&operator.run(&["keep", "by-tag"]).await.exit(0), swarm.image("web:1").1.split('@').nth(1).unwrap());
     let said = operator.run(&["apply", "web", "--update", "digest"]).await.exit(0);
-    says(&said, "was built before what runs");
+    says(&said, "is older than the running image");
     says(&said, "nothing to do");
 }

@@ -15,7 +15,7 @@ async fn each_owner_gets_its_own_form() {
     let permanent = async |group: &str| operator.run(&["pins", group, "--permanent"]).await;
     let nothing = permanent("shop").await.exit(0);
     assert_eq!(nothing.out, "");
-    assert_eq!(nothing.err, "no pin is in force in stack/shop: nothing to make permanent\n");
+    assert_eq!(nothing.err, "stack/shop has no pins, so there is nothing to make permanent\n");
 
     let (_, app) = swarm.image("app:2");
     pinned(&operator, "shop", &format!("b={HUB}/app:2")).await;
@@ -77,9 +77,9 @@ async fn a_spec_is_taken_over_from_a_file_or_refused_as_a_whole() {
     assert!(operator.calls().iter().all(|call| !call.body.contains("hunter2")), "no password is posted anywhere");
     // An incomplete spec, or another kind of document, is not accepted as pins.
     for (text, group, why) in [
-        ("{ \"nodes\": [", "storefront", "it is not JSON: "),
-        ("{ \"a\": 1 }", "storefront", "it is not a pgEdge spec"),
-        ("{ \"nodes\": [] }", "shop", "a pgEdge spec is for a database, and stack/shop is not one"),
+        ("{ \"nodes\": [", "storefront", "the text is not valid JSON: "),
+        ("{ \"a\": 1 }", "storefront", "this is not a pgEdge spec"),
+        ("{ \"nodes\": [] }", "shop", "a pgEdge spec describes a database, and stack/shop is not a database"),
     ] {
         std::fs::write(file, text).unwrap();
         let said = operator.run(&["plan", group, "--pins", file]).await.exit(2);

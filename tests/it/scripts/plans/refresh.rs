@@ -24,8 +24,8 @@ async fn an_update_that_fails_goes_back_alone_and_is_not_taken_again() {
         let fleet = three_with_a_bad_one(&format!("behaviour = '{behaviour}'{health}"));
         let swarm = Swarm::of(&fleet.text);
         let said = swarm.at("node-1").run(&["refresh"]).await.exit(1);
-        says(&said, "s_b: back on 1.0.0");
-        says(&said, "no refresh takes this build again");
+        says(&said, "s_b: rolled back to 1.0.0");
+        says(&said, "future refreshes will skip this build");
         assert!(said.out.ends_with("2 updated, 1 rolled back\n"), "{said:?}");
         assert_eq!(fleet.patches(&swarm).await, "101");
         assert_next_run_changes_nothing(&swarm).await;
@@ -79,14 +79,18 @@ async fn the_same_image_moves_together_and_fails_once() {
 async fn labels_hold_limit_and_delay() {
     for (labels, patches, remark) in [
         ("", "33", ""),
-        ("'pinnace.update' = 'hold'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hold` allows no update"),
-        ("'pinnace.update' = 'hodl'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hodl` is not understood"),
-        ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: in s_b, the label `pinnace.updte` is not understood"),
-        ("'pinnace.hold' = 'true'", "00", "held s_a s_b: in s_b, the label `pinnace.hold` is not understood"),
-        ("'pinnace.min-age' = '1 week'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 7d"),
-        ("'pinnace.update' = 'patch'", "22", "held s_a s_b: 1.1.3 is beyond the label `pinnace.update=patch`"),
-        ("'pinnace.min-age' = '3d'", "11", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 3d"),
-        ("'pinnace.min-age' = '20d'", "00", "waits s_a s_b: 1.1.3 is 1d old, and `pinnace.min-age` asks for 20d"),
+        ("'pinnace.update' = 'hold'", "00", "held s_a s_b: in s_b, the label `pinnace.update=hold` blocks updates"),
+        (
+            "'pinnace.update' = 'hodl'",
+            "00",
+            "held s_a s_b: in s_b, the label `pinnace.update=hodl` has an invalid value",
+        ),
+        ("'pinnace.updte' = 'minor'", "00", "held s_a s_b: in s_b, the label `pinnace.updte` is not recognized"),
+        ("'pinnace.hold' = 'true'", "00", "held s_a s_b: in s_b, the label `pinnace.hold` is not recognized"),
+        ("'pinnace.min-age' = '1 week'", "11", "waits s_a s_b: 1.1.3 is 1d old, but `pinnace.min-age` requires 7d"),
+        ("'pinnace.update' = 'patch'", "22", "held s_a s_b: 1.1.3 is not allowed by the label `pinnace.update=patch`"),
+        ("'pinnace.min-age' = '3d'", "11", "waits s_a s_b: 1.1.3 is 1d old, but `pinnace.min-age` requires 3d"),
+        ("'pinnace.min-age' = '20d'", "00", "waits s_a s_b: 1.1.3 is 1d old, but `pinnace.min-age` requires 20d"),
     ] {
         let fleet = Fleet::new().app("app", "").image("app:1.0.2", "2d", "").image("app:1.1.3", "1d", "");
         let fleet = fleet.service("s_a", "app", "").service("s_b", "app", &format!("labels = {{ {labels} }}"));
@@ -102,8 +106,8 @@ async fn a_label_also_holds_in_apply_and_its_slip_is_in_check() {
     let fleet = Fleet::new().app("app", "").service("s_a", "app", "labels = { 'pinnace.min-age' = '3' }");
     let swarm = Swarm::of(&fleet.text);
     let operator = swarm.at("node-1");
-    says(&operator.run(&["apply", "s", "--update", "patch"]).await.exit(0), "`pinnace.min-age=3` is not understood");
-    says(&operator.run(&["check", "s"]).await, "so a refresh holds the service");
+    says(&operator.run(&["apply", "s", "--update", "patch"]).await.exit(0), "`pinnace.min-age=3` has an invalid value");
+    says(&operator.run(&["check", "s"]).await, "so a refresh skips the service");
     assert_eq!(fleet.patches(&swarm).await, "0");
     operator.run(&["apply", "s_a", "--pin", "1.0.1"]).await.exit(0);
 }
@@ -173,7 +177,7 @@ async fn an_update_with_a_warning_waits_for_the_consent_that_its_remark_names() 
     let fleet = fleet.service("s_a", "a", "labels = { 'pinnace.data' = 'x' }").service("s_b", "b", "");
     let swarm = Swarm::of(&fleet.text);
     let operator = swarm.at("node-1");
-    says(&operator.run(&["refresh"]).await.exit(0), "`--ack=label-ignored:s_a` accepts that");
+    says(&operator.run(&["refresh"]).await.exit(0), "`--ack=label-ignored:s_a` accepts the risk");
     assert_eq!(fleet.patches(&swarm).await, "01");
     operator.run(&["refresh", "--ack=label-ignored:s_a"]).await.exit(0);
     assert_eq!(fleet.patches(&swarm).await, "11");
@@ -183,7 +187,7 @@ async fn an_update_with_a_warning_waits_for_the_consent_that_its_remark_names() 
 async fn no_option_lets_it_end_the_data_of_a_database() {
     let fleet = Fleet::new().app("mysql", "").service("s_db", "mysql", "");
     let swarm = Swarm::of(&fleet.text);
-    says(&swarm.at("node-1").run(&["refresh", "--ack"]).await.exit(0), "the data ends with its task");
+    says(&swarm.at("node-1").run(&["refresh", "--ack"]).await.exit(0), "the data is lost when the task is replaced");
     assert_eq!(fleet.patches(&swarm).await, "0");
 }
 
@@ -225,7 +229,10 @@ async fn what_somebody_has_set_back_stays_back() {
     };
     let fleet = three_with_a_bad_one("").with(&back("1.0.1", "5m")).with(&back("1.0.0", "3m"));
     let swarm = Swarm::of(&fleet.text);
-    says(&swarm.at("node-1").run(&["refresh"]).await.exit(0), "it had 1.0.1, until that was replaced by what runs");
+    says(
+        &swarm.at("node-1").run(&["refresh"]).await.exit(0),
+        "the service ran 1.0.1 before, and someone replaced it with the current image",
+    );
     assert_eq!(fleet.patches(&swarm).await, "011");
 }
 
@@ -276,7 +283,7 @@ async fn an_image_on_an_old_base_is_a_row() {
     let newer = format!("[[image]]\nref = '{HUB}/node:22'\ncreated = '1d ago'\nsalt = 'new'\nlater = true\n");
     let swarm = Swarm::of(&fleet.service("s_api", "api", "").with(&newer).text);
     let said = swarm.at("node-1").run(&["refresh"]).await.exit(0);
-    says(&said, "node:22 has a newer build; build it again with `docker build --pull`");
+    says(&said, "node:22 has a newer build; rebuild the image with `docker build --pull`");
 }
 
 #[tokio::test(start_paused = true)]
@@ -290,7 +297,7 @@ async fn a_quarter_of_the_pulls_is_left_to_the_nodes() {
     let output = operator.run(&["refresh", "--dry-run", "--json"]).await.exit(0).json();
     let pulls = requests.take_pulls();
     assert!(pulls <= 30 && (5..20).contains(&outcomes(&output).len()), "{pulls} pulls: {:?}", remarks(&output));
-    assert!(remarks(&output)[0].contains("has few pulls left"), "{output}");
+    assert!(remarks(&output)[0].contains("is close to its rate limit"), "{output}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -309,7 +316,11 @@ async fn the_console_takes_the_same_updates_through_the_same_queue() {
     desk.wait("the plan", 30, |text| text.contains("Refresh: 4 updates in 2 stacks") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 300, |text| text.contains("Refresh: 3 updated, 1 rolled back.")).await;
-    assert!(desk.text().contains("s_b: back on 1.0.0") && !desk.text().contains("not started"), "{}", desk.text());
+    assert!(
+        desk.text().contains("s_b: rolled back to 1.0.0") && !desk.text().contains("not started"),
+        "{}",
+        desk.text()
+    );
     assert_eq!(fleet.patches(&swarm).await, "10110");
 
     desk.wait("the key", 10, |text| text.contains("R roll back all updates")).await;

@@ -79,7 +79,7 @@ async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
     let flags = ["--without", "environment.MODE", "--with", "all"];
     let out = plan(&flags).await.exit(0).out;
     assert!(has_row(&out, "environment MODE stays (unless --with environment.MODE)"), "{out}");
-    assert!(plan(&["--with", "nosuch"]).await.exit(1).out.contains("choose among: environment.MODE"));
+    assert!(plan(&["--with", "nosuch"]).await.exit(1).out.contains("choose from: environment.MODE"));
     plan(&["--image-only", "--with", "all"]).await.exit(2);
     operator.run(&[&["rollback", "site_web", "--ack", "--settle", "0"], &flags[..]].concat()).await.exit(0);
     let spec = swarm.spec("site_web").await;
@@ -120,7 +120,7 @@ async fn an_image_without_a_copy_is_listed_as_such_and_can_be_restored() {
         deploy(&swarm, "site_web", "1.1.0", &[&format!("MODE={round}")], 60).await;
     }
     let out = operator.run(&["history", "site_web"]).await.out;
-    assert!(out.lines().any(|line| line.contains("app:1.0.0") && line.ends_with("its settings are gone")), "{out}");
+    assert!(out.lines().any(|line| line.contains("app:1.0.0") && line.ends_with("settings no longer known")), "{out}");
     operator.run(&["rollback", "site_web", "--to", "1.0.0", "--ack", "--settle", "0"]).await.exit(0);
     let spec = swarm.spec("site_web").await;
     assert!(spec.contains("app:1.0.0") && spec.contains("MODE=5"), "{spec}");
@@ -154,7 +154,8 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         row(&mut desk, "[ ] environment MODE stays").await;
         desk.press("w a");
         row(&mut desk, "Done.").await;
-        assert!(has_row(&desk.text(), "[x] environment SIM_BEHAVIOUR") && !desk.text().contains("redeploy"));
+        assert!(has_row(&desk.text(), "[x] environment SIM_BEHAVIOUR"));
+        assert!(!["redeploy", "restarts with"].iter().any(|words| desk.text().contains(words)), "{}", desk.text());
         let spec = swarm.spec("site_web").await;
         assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     }
@@ -216,7 +217,7 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     desk.press("A");
     row(&mut desk, "Roll back site_web").await;
     row(&mut desk, "preview").await;
-    assert!(!desk.text().contains("no such part"));
+    assert!(!desk.text().contains("no setting with that name"));
 
     desk.press("esc R");
     row(&mut desk, "A whole deploy").await;
@@ -267,9 +268,9 @@ async fn a_step_of_an_unknown_kind_is_shown_and_never_taken_over() {
         assert!(said.code != Some(0) && !said.out.contains("--continue"), "{said:?}");
     }
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
-    row(&mut desk, "unfinished, owner").await;
+    row(&mut desk, "unfinished change: ops is not responding").await;
     desk.press("R");
-    row(&mut desk, "A newer pinnace made it").await;
+    row(&mut desk, "A newer pinnace made this change").await;
     for key in ["C", "R", "K"] {
         desk.press(key);
         row(&mut desk, "a newer pinnace made this change").await;
@@ -300,7 +301,7 @@ async fn undoing_a_change_names_the_later_one_that_goes_back_with_it() {
 
     operator.run(&["set", "site_web", "--env-add", "POOL=20", "--ack"]).await.exit(0);
     let said = plan("site#1").await;
-    assert!(said.has("POOL removed") && said.has("goes back past site#2, which came later"), "{said:?}");
+    assert!(said.has("POOL removed") && said.has("also undoes site#2, which came later"), "{said:?}");
     assert!(!plan("site#2").await.has("came later"));
     let kept = operator.run(&["rollback", "site#1", "--without", "environment.POOL", "--dry-run"]).await.exit(0);
     assert!(kept.has("POOL stays") && !kept.has("came later"), "{kept:?}");

@@ -56,11 +56,11 @@ async fn a_saved_plan_is_carried_out_by_another_operator_once() {
 async fn a_plan_of_a_moved_swarm_is_refused_and_says_what_moved() {
     type Move = fn(&Swarm);
     let moves: [(&str, Move, &str); 5] = [
-        ("its image", |swarm| swarm.meddle(Some("r.example:5000/app:slow"), None), "shop_b runs slow now"),
+        ("its image", |swarm| swarm.meddle(Some("r.example:5000/app:slow"), None), "shop_b now runs slow"),
         ("the rest of its spec", |swarm| swarm.meddle(None, Some("who=me")), "another tool edited shop_b"),
-        ("a digest", |swarm| swarm.retag("2", "app:slow"), "the target of shop_a is @"),
-        ("its nodes", drained, "shop_a is blocked now: node-1 (ready, drain), node-2 (ready, drain)"),
-        ("another swarm", another, "it is for another swarm"),
+        ("a digest", |swarm| swarm.retag("2", "app:slow"), "the target image of shop_a is now @"),
+        ("its nodes", drained, "shop_a is now blocked: node-1 (ready, drain), node-2 (ready, drain)"),
+        ("another swarm", another, "the plan was made for another swarm"),
     ];
     for (what, moves, told) in moves {
         let swarm = Swarm::start();
@@ -76,7 +76,7 @@ async fn a_plan_of_a_moved_swarm_is_refused_and_says_what_moved() {
             operator.run(&["apply", &file]).await.exit(3)
         };
         assert!(said.err.contains(told), "{what}: {}", said.err);
-        assert!(said.err.contains("hint: plan again with the command that saved it"), "{what}: {}", said.err);
+        assert!(said.err.contains("hint: run the command that saved the plan again"), "{what}: {}", said.err);
         assert_eq!(swarm.specs(&SHOP).await, specs, "{what}");
         assert!(operator.calls().iter().all(|call| !call.is_write()), "{what}");
     }
@@ -107,10 +107,10 @@ async fn a_damaged_file_is_refused() {
     let file = saved(&operator).await;
     let text = std::fs::read_to_string(&file).unwrap();
     for (damaged, told) in [
-        (text.replace("app:2", "app:bad"), "the checksum does not match"),
-        (text[..text.len() / 2].to_owned(), "it is not a saved plan"),
-        (text.replace("\"v\": 1", "\"v\": 99"), "a newer pinnace made it (format 99)"),
-        ("[service.a]\nimage = \"x\"\n".to_owned(), "it is not a saved plan"),
+        (text.replace("app:2", "app:bad"), "its checksum does not match"),
+        (text[..text.len() / 2].to_owned(), "the file is not a saved plan"),
+        (text.replace("\"v\": 1", "\"v\": 99"), "a newer version of pinnace saved this plan (format 99)"),
+        ("[service.a]\nimage = \"x\"\n".to_owned(), "the file is not a saved plan"),
     ] {
         std::fs::write(&file, damaged).unwrap();
         let said = operator.run(&["apply", &file]).await.exit(2);
@@ -118,7 +118,7 @@ async fn a_damaged_file_is_refused() {
     }
     std::fs::write(&file, text).unwrap();
     let said = operator.run(&["apply", &file, "--pin", "a=x"]).await.exit(2);
-    assert!(said.err.contains("a saved plan accepts no edits"), "{}", said.err);
+    assert!(said.err.contains("a saved plan cannot be combined with pin edits"), "{}", said.err);
 }
 
 #[tokio::test(start_paused = true)]

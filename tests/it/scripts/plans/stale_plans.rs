@@ -41,7 +41,7 @@ async fn a_plan_that_another_change_overtook_is_stale() {
         third.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
         let refused = carried_out(&second, plan).await;
         let Err(StartRefusal::Stale { moved: told }) = &refused else { panic!("{service}: {refused:?}") };
-        assert!(told.ends_with(" changed the group's pins meanwhile"), "{service}: {told}");
+        assert!(told.ends_with(" changed the pins in the meantime"), "{service}: {told}");
         assert!(second.writes().is_empty());
     }
 }

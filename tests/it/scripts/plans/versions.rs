@@ -159,7 +159,7 @@ async fn a_version_behind_a_tag_is_found_in_the_images_variables() {
         assert_eq!(verdict(&operator, &["plan", "db", "--pin", &pin]).await, wanted, "{name} {new}");
         assert_eq!(verdict(&operator, &["check", "db"]).await, wanted.replace("error", "warning"), "{name} {new}");
         assert_eq!(verdict(&operator, &["redeploy", "db", "--dry-run"]).await, "", "{name}: the digest stays");
-        let advice = operator.run(&["check", "db"]).await.out.contains("pin the tag to run what it names now");
+        let advice = operator.run(&["check", "db"]).await.out.contains("pin the tag to run the new build");
         assert_eq!(advice, wanted.is_empty(), "{name} {new}");
     }
 }

@@ -35,7 +35,7 @@ async fn a_failed_update_stays_if_the_newer_server_has_started() {
             .run(&["apply", "db", &pin, "--ack=one-way-update", "--no-pull-first", "--on-failure", policy])
             .await;
         assert_eq!(swarm.spec("db").await.contains(new), stays, "{said:#?}");
-        assert_eq!(said.has("not rolled back"), stays, "{said:#?}");
+        assert_eq!(said.has("not rolled back, because"), stays, "{said:#?}");
         if stays {
             let back = ["rollback", "db", "--to", &swarm.image(old).1, "--dry-run"];
             assert_eq!(verdict(&swarm.at("node-1"), &back).await, "warning downgrade", "{new}");
@@ -68,9 +68,9 @@ async fn there_is_time_for_a_backup() {
     let swarm = swarm(OLD, NEW, "sleep", "");
     let operator = swarm.at("node-1");
     let said = operator.run(&["apply", "s", "--update=patch", "--ack"]).await.exit(0);
-    assert!(said.has("8.17.4 is left out: it cannot be undone"), "{said:#?}");
+    assert!(said.has("8.17.4 was skipped: it cannot be rolled back"), "{said:#?}");
     let said = operator.run(&["apply", "db", "--pin=8.17.4"]).await.exit(3);
-    assert!(said.has("warning one-way-update") && said.has("back up first"), "{said:#?}");
+    assert!(said.has("warning one-way-update") && said.has("back up the data first"), "{said:#?}");
     assert!(swarm.spec("db").await.contains(OLD));
 
     operator.run(&["apply", "db", "--pin=8.17.4", "--ack=one-way-update"]).await.exit(0);

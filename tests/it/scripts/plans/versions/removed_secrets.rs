@@ -112,10 +112,10 @@ async fn the_console_asks_when_it_checks_and_again_after_another_rollback() {
     // Only a plan that is complete can become stale.
     desk.idle(2).await;
     roll_back_without(&swarm, &[ConfigOrSecret::Secrets]).await;
-    desk.wait("the stale plan", 60, |text| text.contains("is blocked now: its spec names the secret old")).await;
+    desk.wait("the stale plan", 60, |text| text.contains("is now blocked: the service uses the secret old")).await;
     desk.press("ctrl-r");
     desk.wait("the finding", 60, |text| {
-        text.contains("✖ Its spec names the secret old") && text.contains("--secret-rm") && text.contains("old db`")
+        text.contains("✖ The service uses the secret old") && text.contains("--secret-rm") && text.contains("old db`")
     })
     .await;
 }
