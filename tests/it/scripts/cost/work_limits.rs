@@ -42,7 +42,7 @@ async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_a_fixed_number_o
     let mut desk = Desk::open(&operator, SIZE);
     desk.wait("the services", 10, |text| text.contains("stack-0")).await;
     desk.idle(180).await;
-    assert!(desk.lines()[0].contains("read each minute"), "{}", desk.text());
+    assert!(desk.lines()[0].contains("polled every minute"), "{}", desk.text());
     let before = operator.calls().len();
     logs.store(0, Ordering::Relaxed);
     desk.idle(300).await;

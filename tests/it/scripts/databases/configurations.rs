@@ -67,12 +67,12 @@ async fn a_replica_that_falls_further_behind_fails_its_gate() {
 #[tokio::test(start_paused = true)]
 async fn only_a_member_that_has_diverged_is_told_to_discard_its_data() {
     let said = pin(&stack(Reach::Exec).led_by(1).at("node-1"), "apply", "no-stream", &["--stuck", "10"]).await.exit(1);
-    assert!(said.has("it does not stream") && !said.has("reinit"), "{said:?}");
+    assert!(said.has("the replica is not streaming") && !said.has("reinit"), "{said:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn citus_is_named_as_unsupported() {
     let swarm = Stack { variables: ["PATRONI_CITUS_GROUP=0"; 3], ..Stack::default() }.led_by(1);
     let said = pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(3);
-    assert!(said.has("Citus cluster, which is not supported") && !said.has("switch the primary over"), "{said:?}");
+    assert!(said.has("Citus cluster, which is not supported") && !said.has("switch over from"), "{said:?}");
 }

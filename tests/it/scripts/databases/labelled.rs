@@ -56,9 +56,11 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
     let swarm = usual();
     let operator = swarm.at("node-1");
     let said = update(&operator, "2", &[]).await.exit(0);
-    for text in
-        ["the others of a, b, c must pass `pinnace.ready`", "its `pinnace.step-down` runs", "`pinnace.ready` passed"]
-    {
+    for text in [
+        "the other members of a, b, c must pass `pinnace.ready`",
+        "its `pinnace.step-down` command runs",
+        "`pinnace.ready` passed",
+    ] {
         says(&said, text);
     }
     assert_eq!(
@@ -159,7 +161,7 @@ async fn a_label_that_evicts_a_member_has_the_gates_of_a_drain() {
     operator.run(&["node", "label", "node-2", "kv=no", "--ack"]).await.exit(0);
     assert_eq!(stepped_down(&swarm), ["kv_b"]);
     let second = operator.run(&["node", "label", "node-3", "kv=no", "--ack"]).await;
-    says(&second, "the cluster would not be whole");
+    says(&second, "the cluster would be degraded");
     says(&second, "no majority");
     assert_eq!(swarm.tasks(&NAMES).await.len(), 2);
 }
@@ -179,7 +181,7 @@ async fn a_build_that_does_not_join_or_does_not_stay_reaches_one_member() {
 async fn a_member_that_fails_after_its_gate_stops_the_change() {
     let swarm = usual();
     let operator = swarm.at("node-1");
-    says(&update(&operator, "leaves", &["--settle", "0"]).await.exit(1), "after it had been ready");
+    says(&update(&operator, "leaves", &["--settle", "0"]).await.exit(1), "became unhealthy after it was ready");
     assert!(!updated(&operator).contains(&"kv_c".to_owned()), "{:?}", updated(&operator));
     assert_eq!(builds(&swarm), ["1"; 3]);
 }
@@ -255,7 +257,7 @@ async fn no_guard_blocks_a_repair() {
         } else {
             update(&operator, "1", &["--ack"]).await
         };
-        says(&said.exit(0), "since no member passes yet");
+        says(&said.exit(0), "because no member is ready yet");
         assert_eq!(builds(&swarm), ["1"; 3]);
     }
 

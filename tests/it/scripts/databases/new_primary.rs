@@ -20,13 +20,14 @@ async fn the_old_primary_keeps_its_build_and_leads_again() {
             swarm.sim.with(|world| world.patroni("db").after_crash = after);
             let operator = swarm.at("node-1");
             let said = pin(&operator, "apply", "dies", options).await.exit(1);
-            says(&said, "pg-2 failed as the primary: its server st");
+            let causes = ["stopped", "restarted"].map(|what| format!("pg-2 failed as the primary: PostgreSQL {what}"));
+            assert!(causes.iter().any(|cause| said.has(cause) || said.err.contains(cause)), "{said:?}");
             assert_eq!(updated(&operator), ["db_pg-2", "db_pg-3", "db_pg-2", "db_pg-3"], "{said:?}");
             assert_eq!(
                 (tags(&swarm), primary(&swarm).as_str(), harm(&swarm).1),
                 (vec!["1".to_owned(); 3], "db_pg-1", 0)
             );
-            assert_eq!(said.has("it is the primary again"), after == AfterCrash::Reads, "{said:?}");
+            assert_eq!(said.has("this member is the primary again"), after == AfterCrash::Reads, "{said:?}");
         }
     }
 }
@@ -46,7 +47,7 @@ async fn a_later_failure_is_blamed_on_the_new_primary() {
     for kind in KINDS {
         let swarm = kind.stack(Reach::Exec).led_by(1);
         let said = pin(&swarm.at("node-1"), "apply", "dies-late", &[]).await.exit(1);
-        says(&said, "it cannot replicate: pg-2 failed as the primary");
+        says(&said, "cannot replicate: pg-2 failed as the primary");
         assert_eq!(tags(&swarm), ["1"; 3], "{said:?}");
     }
 }

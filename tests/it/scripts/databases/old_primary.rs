@@ -17,7 +17,7 @@ async fn no_verb_stops_it_before_it_has_rejoined() {
         let swarm = with_rewind(50);
         let said = swarm.at("node-2").run(&[command, &["--ack"]].concat()).await;
         assert!(swarm.sim.with(|world| world.patroni("db").diverged.is_empty()), "{said:?}");
-        says(&said.exit(0), "it has not rejoined as a replica yet");
+        says(&said.exit(0), "the member has not rejoined as a replica yet");
         assert_eq!(harm(&swarm), (1, 0));
     }
 }
@@ -25,5 +25,5 @@ async fn no_verb_stops_it_before_it_has_rejoined() {
 #[tokio::test(start_paused = true)]
 async fn one_that_never_rejoins_holds_a_change_up_only_for_the_stuck_time() {
     let said = with_rewind(9999).at("node-2").run(&["scale", "db_pg-1=0", "--ack", "--stuck=20"]).await.exit(0);
-    says(&said, "it did not rejoin as a replica in time");
+    says(&said, "the member did not rejoin as a replica in time");
 }

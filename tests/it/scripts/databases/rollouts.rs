@@ -12,7 +12,7 @@ async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
             let swarm = kind.stack(reach).led_by(first);
             let operator = swarm.at("node-1");
             let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
-            says(&said, "each must stream before the next, the primary last");
+            says(&said, "each member must catch up before the next restarts (the primary last)");
             assert_eq!(
                 (tags(&swarm), harm(&swarm), jobs(&swarm).await),
                 (vec!["2".to_owned(); 3], (1, 0), 0),
@@ -107,16 +107,16 @@ async fn only_the_code_of_the_finding_restarts_a_primary_without_replicas() {
             deploy(&swarm, 2, "no-stream").await;
             let operator = swarm.at("node-1");
             let only = format!("--pin=db_pg-1={HUB}/patroni:2");
-            says(&operator.run(&["apply", "db", &only, "--ack"]).await.exit(1), "the cluster is not whole");
+            says(&operator.run(&["apply", "db", &only, "--ack"]).await.exit(1), "the cluster is degraded");
 
             deploy(&swarm, 3, "no-stream").await;
             for more in [&[][..], &["--partial", "--on-failure", "continue"], &["--allow", "cluster-not-whole"]] {
                 says(
                     &operator.run(&[&["apply", "db", &only, "--ack"], more].concat()).await.exit(1),
-                    "no replica streams",
+                    "no replica is streaming",
                 );
             }
-            says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica streams");
+            says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica is streaming");
             assert!(updated(&operator).is_empty(), "{reach:?}");
 
             operator.run(&["apply", "db", &only, "--ack", "--allow", "no-replica-streams"]).await;
@@ -152,7 +152,7 @@ async fn a_rollback_stops_at_a_member_that_has_diverged() {
         swarm.sim.with(|world| world.patroni("db").diverged.insert("db_pg-1".to_owned()));
         let operator = swarm.at("node-1");
         let said = operator.run(&["rollback", "db", "--ack"]).await;
-        says(&said, "it has diverged");
+        says(&said, "the replica has diverged");
         says(&said, "patronictl reinit db db_pg-1");
         assert_eq!((said.code != Some(0), updated(&operator)), (true, vec!["db_pg-1".to_owned()]), "{said:?}");
 
@@ -202,7 +202,7 @@ async fn a_replica_does_not_come_back_before_the_former_primary() {
         let swarm = without_any_server(kind, Reach::Exec).await;
         let operator = swarm.at("node-1");
         let alone = operator.run(&["apply", "db", &format!("--pin=db_pg-1={HUB}/patroni:2")]).await.exit(3);
-        says(&alone, "pg-2 led last, and is not in this plan");
+        says(&alone, "pg-2 was the last primary, and is not in this plan");
         operator.run(&["rollback", "db_pg-1", "--ack"]).await.exit(0);
         assert_eq!((updated(&operator), harm(&swarm)), (["db_pg-2", "db_pg-1"].map(String::from).to_vec(), (0, 0)));
     }
@@ -218,7 +218,10 @@ async fn one_pin_serves_all_members() {
         assert_eq!((tags(&swarm), updated(&operator).len()), (vec!["2".to_owned(); 3], 3));
     }
     let operator = stack(Reach::Exec).led_by(1).at("node-1");
-    says(&operator.run(&["plan", "db", "--pin", &format!("{HUB}/app:2")]).await.exit(2), "one image for each service");
+    says(
+        &operator.run(&["plan", "db", "--pin", &format!("{HUB}/app:2")]).await.exit(2),
+        "has its own image, so name a service",
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -258,7 +261,7 @@ async fn a_primary_without_a_successor_warns_that_writes_stop() {
         let operator = swarm.at("node-1");
         let said = pin(&operator, "apply", "2", &[]).await;
         says(&said, "warning writes-stop");
-        assert!(updated(&operator).is_empty() && !said.out.contains("switch the primary over"));
+        assert!(updated(&operator).is_empty() && !said.out.contains("switch over from"));
         pin(&operator, "apply", "2", &["--ack"]).await.exit(0);
         assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-1", (0, 0)));
     }
@@ -332,8 +335,8 @@ async fn a_drain_switches_over_first_or_drains_nothing() {
         for reach in [Reach::Port, Reach::Exec] {
             let swarm = kind.stack(reach).led_by(2);
             let said = swarm.at("node-1").run(&["node", "drain", "node-2", "--ack"]).await.exit(0);
-            says(&said, "switch the primary over from pg-2");
-            says(&said, "the primary is pg-");
+            says(&said, "switch over from pg-2");
+            says(&said, &format!("{} is now the primary", primary(&swarm).strip_prefix("db_").unwrap()));
             assert_eq!(harm(&swarm), (1, 0));
         }
         let swarm = kind.stack(Reach::Exec).led_by(2);
@@ -411,8 +414,7 @@ async fn there_and_back_in_the_console() {
     desk.press("g g R");
     desk.wait("the plan", 30, |text| text.contains("preview")).await;
     desk.press("j j");
-    desk.wait("its gate", 30, |text| text.contains("switch the primary over from pg-2") && text.contains("a apply"))
-        .await;
+    desk.wait("its gate", 30, |text| text.contains("switch over from pg-2") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 300, |text| text.contains("done") && tags(&swarm) == ["1"; 3]).await;
     assert_eq!(harm(&swarm), (2, 0));
@@ -431,8 +433,8 @@ async fn the_engines_monitor_period_is_not_held_against_a_member() {
     assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
 
     let said = pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1);
-    says(&said, "it does not stream");
-    assert!(said.has("works again after its rollback") && !said.has("has caught up"), "{said:?}");
+    says(&said, "the replica is not streaming");
+    assert!(said.has("was rolled back, and works again") && !said.has("has caught up"), "{said:?}");
     assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
 }
 

@@ -145,7 +145,7 @@ async fn the_hints_end_their_warnings() {
     operator.run(&["scale", "x_it=0"]).await.exit(0);
     let said = operator.run(&["scale", "x_it=start"]).await.exit(3);
     let rule = said.out.split_once("--constraint-add ").unwrap().1.split('`').next().unwrap().to_owned();
-    says(&said, &format!("which stays on {}", rule.strip_prefix("node.hostname==").unwrap()));
+    says(&said, &format!("stays on {}", rule.strip_prefix("node.hostname==").unwrap()));
     operator.run(&["set", "x_it", "--constraint-add", &rule]).await.exit(0);
     operator.run(&["scale", "x_it=start"]).await.exit(0);
 
@@ -167,7 +167,10 @@ async fn two_clusters_in_a_stack_have_a_majority_each() {
             text += &(keys.replace('@', &name[..1]) + &volume("/etcd-data"));
         }
         let operator = Swarm::of(&text).at("node-1");
-        says(&operator.run(&["scale", "x_a1=0", "x_a2=0"]).await.exit(3), "1 of 3 members of this etcd would run");
+        says(
+            &operator.run(&["scale", "x_a1=0", "x_a2=0"]).await.exit(3),
+            "1 of 3 members of this etcd cluster would run",
+        );
         operator.run(&["scale", "x_a1=0", "x_b1=0", "--settle=0"]).await.exit(0);
     }
 }

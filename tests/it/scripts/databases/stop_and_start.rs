@@ -20,7 +20,10 @@ async fn the_member_that_led_last_starts_first() {
         for (reach, first) in sample::pairs([Reach::Port, Reach::Exec, Reach::Job], [2, 3, 1], 3) {
             let swarm = stopped(kind, reach, first).await;
             let operator = swarm.at("node-2");
-            says(&operator.run(&[&START[..], &["--ack"]].concat()).await.exit(0), "it led last, so it starts first");
+            says(
+                &operator.run(&[&START[..], &["--ack"]].concat()).await.exit(0),
+                "this member was the last primary, so it starts first",
+            );
             assert_eq!(
                 (updated(&operator)[0].as_str(), harm(&swarm), jobs(&swarm).await),
                 (MEMBERS[first - 1], (0, 0), 0)
@@ -65,12 +68,12 @@ async fn what_another_client_stopped_or_started_is_not_taken_for_known() {
     };
     let swarm = stack(Reach::Exec).led_by(2);
     scale(&swarm, 0).await;
-    says(&swarm.at("node-1").run(&START).await.exit(3), "which member led last is not known");
+    says(&swarm.at("node-1").run(&START).await.exit(3), "the last primary is unknown");
 
     let swarm = stopped(Kind::Stack, Reach::Exec, 2).await;
     scale(&swarm, 1).await;
     scale(&swarm, 0).await;
-    says(&swarm.at("node-1").run(&START).await.exit(3), "pg-2 likely led last, but another tool");
+    says(&swarm.at("node-1").run(&START).await.exit(3), "pg-2 was likely the last primary, but another tool");
 }
 
 #[tokio::test(start_paused = true)]
@@ -82,7 +85,7 @@ async fn the_others_wait_until_it_leads() {
     let operator = swarm.at("node-1");
     says(
         &operator.run(&[&START[..], &["--stuck", "20"]].concat()).await.exit(5),
-        "pg-2 led last, and does not lead yet",
+        "pg-2 was the last primary, and is not the primary again yet",
     );
     assert_eq!(updated(&operator), ["db_pg-2"]);
 }
@@ -121,7 +124,7 @@ async fn members_may_be_stopped_one_by_one_and_long_ago() {
     for member in ["db_pg-1=0", "db_pg-2=0"] {
         operator.run(&["scale", member]).await.exit(0);
     }
-    says(&operator.run(&["scale", "db_pg-3=0", "--ack"]).await.exit(0), "it is the last member that runs");
+    says(&operator.run(&["scale", "db_pg-3=0", "--ack"]).await.exit(0), "this is the last running member");
     for count in 2..17 {
         operator.run(&["scale", &format!("db_web={count}"), "--settle", "0"]).await.exit(0);
     }

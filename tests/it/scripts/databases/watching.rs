@@ -39,7 +39,10 @@ async fn read_only_mode_makes_neither_exec_nor_job() {
         let host =
             pinnace_engine::docker::EngineAddress::Memory(std::sync::Arc::new(move |_: &http::Uri| wire.connect()));
         operator.given.cluster = crate::scripts::cluster_at(&operator.wire.swarm.sim, host, true);
-        says(&operator.run(&["status", "--ask", "--read-only"]).await, "read-only mode allows neither");
+        says(
+            &operator.run(&["status", "--ask", "--read-only"]).await,
+            "read-only mode does not allow `docker exec` or a helper service",
+        );
         pin(&operator, "plan", "2", &["--read-only"]).await;
         assert!(operator.writes().is_empty(), "{:?}", operator.writes());
     }
@@ -73,7 +76,7 @@ async fn one_key_asks_once() {
     let mut desk = Desk::open(&operator, (80, 24));
     let made = || operator.writes().iter().filter(|call| !call.path.contains("/configs")).count();
     desk.wait("the roles", 30, |text| {
-        text.contains("replica, not known to stream · log") && text.contains("r ask Patroni")
+        text.contains("replica, streaming state unknown · log") && text.contains("r ask Patroni")
     })
     .await;
     assert_eq!(made(), 0);

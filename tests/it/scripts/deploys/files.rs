@@ -53,7 +53,10 @@ async fn a_later_rollback_restores_parts_and_settings() {
     file["web"]["deploy"]["labels"] = json!({ "rule": "new" });
     deploy(&operator, &file, &[]).await.exit(0);
     pass(3000).await;
-    says(&run(&swarm.at("node-2"), &["rollback", "shop"]).await.exit(0), &["that deploy created it, and it stays"]);
+    says(
+        &run(&swarm.at("node-2"), &["rollback", "shop"]).await.exit(0),
+        &["that deploy created the service, and the rollback does not remove it"],
+    );
     let mut after = specs(&swarm).await;
     after.remove("shop_mailer").unwrap();
     assert_eq!(after, before);
@@ -72,7 +75,7 @@ async fn a_failure_takes_the_rest_back_and_removes_nothing() {
         file.as_object_mut().unwrap().remove("web");
         file[name][key] = value;
         let said = deploy(&operator, &file, &["--prune", "--ack"]).await.exit(1);
-        says(&said, &[&format!("✖ shop_{name}: "), "what this deploy created stays: shop_mailer"]);
+        says(&said, &[&format!("✖ shop_{name}: "), "created by this deploy and not removed: shop_mailer"]);
         let mut after = specs(&swarm).await;
         after.remove("shop_mailer").unwrap();
         assert_eq!(after, before);
@@ -137,7 +140,7 @@ async fn what_the_engine_would_refuse_touches_no_service() {
     for (path, value, code, text) in [
         ("/secrets/pw", json!(2), 1, "the secret shop_pw already exists with different content"),
         ("/configs/conf", json!(2), 1, "the config shop_conf already exists with different content"),
-        ("/api/deploy", json!({ "mode": "global" }), 1, "does not change the mode"),
+        ("/api/deploy", json!({ "mode": "global" }), 1, "cannot change the mode"),
         ("/api/image", json!(format!("{HUB}/app:typo")), 3, "errors block 1 step"),
         ("/api/environment/DB_URL", json!(format!("{MARKER}$")), 2, "DB_URL"),
     ] {

@@ -28,7 +28,7 @@ async fn a_hotfix_is_set_told_and_undone() {
         let template = &specs(&swarm).await["shop_api"]["TaskTemplate"];
         assert_eq!(template["ContainerSpec"]["Env"], json!(["A=1", format!("B={MARKER}")]));
         assert_eq!(template["Resources"]["Limits"], json!({ "MemoryBytes": 1280 << 20, "NanoCPUs": 500_000_000 }));
-        says(&run(&operator, &set).await.exit(0), &["nothing to do", "has no variable OLD"]);
+        says(&run(&operator, &set).await.exit(0), &["nothing to do", "has no environment variable OLD"]);
         let lines = r#"services: api: environment: B: ${B?} # remove OLD deploy: resources: limits: memory: "1280MiB" cpus: "0.5""#;
         says(&run(&operator, &["pins", "shop", "--permanent"]).await, &[lines]);
         run(&swarm.at("node-2"), &["rollback", target]).await.exit(0);

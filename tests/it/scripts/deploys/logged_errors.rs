@@ -12,7 +12,7 @@ async fn a_deploy_waits_for_the_requests_that_the_old_tasks_got() {
         let (_swarm, operator) = deployed(&json!({ "web": server("1", &[&format!("SIM_LOGS={ORDER}")]) })).await;
         let file = json!({ "web": server("2", &[&format!("SIM_LOGS_LATER=18 {line}")]) });
         let said = deploy(&operator, &file, &[]).await.exit(exit);
-        says(&said, &["waiting for requests to its new tasks", words]);
+        says(&said, &["waiting for requests to the new tasks", words]);
         assert!(!said.has("waiting for Docker"), "{said:?}");
     }
 }
@@ -36,12 +36,12 @@ async fn a_migration_that_breaks_the_old_tasks_too_is_named() {
 async fn a_red_fix_does_not_lead_back_to_the_broken_build() {
     let logging = |tag, line: &str| json!({ "web": server(tag, &[&format!("SIM_LOGS={line}")]) });
     let (_swarm, operator) = deployed(&logging("1", "INFO job done")).await;
-    says(&deploy(&operator, &logging("2", "KeyError: 'tax'"), &[]).await.exit(5), &["undoes it"]);
+    says(&deploy(&operator, &logging("2", "KeyError: 'tax'"), &[]).await.exit(5), &["undoes the change"]);
     pass(60).await;
     let said = deploy(&operator, &logging("3", "TypeError: no rate"), &[]).await.exit(5);
-    assert!(said.err.contains("the revision before logged errors too") && !said.err.contains("undoes it"), "{said:?}");
+    assert!(said.err.contains("the previous revision logged errors too") && !said.err.contains("undoes"), "{said:?}");
     pass(60).await;
-    says(&deploy(&operator, &logging("1", "INFO job done"), &[]).await.exit(0), &["its errors have stopped"]);
+    says(&deploy(&operator, &logging("1", "INFO job done"), &[]).await.exit(0), &["the errors have stopped"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -49,7 +49,7 @@ async fn a_red_fix_does_not_lead_back_to_the_broken_build() {
 async fn what_is_no_firm_evidence_is_shown_and_fails_no_deploy() {
     for (variables, words) in [
         (["SIM_LOGS=POST /orders 403", "SIM_LOGS_EVERY=1000 GET /help 200"], "refuses requests that it used to serve"),
-        (["SIM_LOGS=POST /orders 201", "SIM_LOGS_EVERY=1000 ERROR no rates"], "its new tasks log an error: no rates"),
+        (["SIM_LOGS=POST /orders 201", "SIM_LOGS_EVERY=1000 ERROR no rates"], "the new tasks log an error: no rates"),
         (["SIM_LOGS=POST /orders 500", "SIM_LOGS_EVERY=1000 ERROR the bank answered 503"], "the bank answered 503"),
     ] {
         let (_swarm, operator) = deployed(&json!({ "web": server("1", &[&format!("SIM_LOGS={ORDER}")]) })).await;

@@ -36,16 +36,19 @@ async fn the_log_of_a_release_has_the_order_the_waits_and_what_runs() {
     };
     let (_swarm, operator) = deployed(&stack("1")).await;
     let said = deploy(&operator, &stack("2"), &["--stuck=30"]).await.exit(0);
-    let mut seconds = Vec::new();
+    let mut timed = Vec::new();
     let mut lines = Vec::new();
-    for line in said.out.lines().filter(|line| !line.contains(", by ")) {
+    for line in said.out.lines().filter(|line| !line.contains(" started by ")) {
         let time = line
             .get(..8)
             .and_then(|clock| clock.split(':').try_fold(0, |sum, part| Some(60 * sum + part.parse::<u32>().ok()?)));
-        seconds.extend(time);
+        timed.extend(time.map(|time| (time, line)));
         lines.push(if time.is_some() { &line[10..] } else { line });
     }
-    assert!(seconds.len() > 10 && seconds.windows(2).all(|pair| pair[1] - pair[0] <= 15), "{}", said.out);
+    // A wait is printed once, so a longer silence has to follow a line that names it.
+    let names_wait = |line: &str| line.contains("waiting") || line.contains("watching");
+    let is_explained = |pair: &[(u32, &str)]| pair[1].0 - pair[0].0 <= 15 || names_wait(pair[0].1);
+    assert!(timed.len() > 10 && timed.windows(2).all(is_explained), "{}", said.out);
     insta::assert_snapshot!(lines.join("\n"));
     assert_eq!(said.err, "");
 }
@@ -58,10 +61,7 @@ async fn a_failed_job_touches_no_server_and_is_tried_again() {
         for policy in ["roll-back-all", "continue"] {
             let said = deploy(&operator, &release("2", &job("2", 30, 1)), &["--on-failure", policy]).await.exit(1);
             let has_job_mode = job("1", 1, 0)["deploy"]["mode"] == "replicated-job";
-            says(
-                &said,
-                &[if has_job_mode { "whenever a manager becomes the leader" } else { "Docker does not retry it" }],
-            );
+            says(&said, &[if has_job_mode { "again after each leader election" } else { "Docker does not retry it" }]);
         }
         assert_eq!(runs(&swarm, "migrate").await, "1 complete, 2 failed, 2 failed");
         assert_eq!(runs(&swarm, "api").await, "1 running");
@@ -99,7 +99,7 @@ async fn no_rollback_runs_the_old_job_unless_it_is_named() {
         let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
         says(
             &deploy(&operator, &release("late", &job("2", 1, 0)), &[]).await.exit(1),
-            &["shop_api runs app:1", "that migration stays"],
+            &["shop_api runs app:1", "its effects are not rolled back"],
         );
         deploy(&operator, &release("3", &job("3", 1, 0)), &[]).await.exit(0);
         run(&operator, &["rollback", "shop", "--to", "shop#3"]).await.exit(0);
@@ -195,7 +195,7 @@ async fn a_periodic_service_comes_last_and_its_ticks_change_nothing() {
     tick(2);
     pass(20).await;
     says(&deploy(&operator, &file, &[]).await.exit(0), &["nothing to do"]);
-    says(&deploy(&operator, &stack("2", "3"), &[]).await.exit(0), &["stops its current run"]);
+    says(&deploy(&operator, &stack("2", "3"), &[]).await.exit(0), &["stops the current run"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -259,11 +259,14 @@ async fn a_job_that_docker_keeps_repeating_needs_attention_until_it_has_no_job_m
     // The second is the same again, and the third is not held up by the repeats.
     for tag in ["2", "2", "3"] {
         let said = deploy(&operator, &release(tag, &with_mode(tag, 4, 0)), &[]).await.exit(5);
-        says(&said, &["times instead of 1", "leads for the second time", "`docker service rm shop_migrate`"]);
+        says(&said, &["times instead of 1", "becomes the leader a second time", "`docker service rm shop_migrate`"]);
         assert_eq!(super::tag(&swarm, "api").await, tag);
     }
     says(&run(&operator, &["status", "shop"]).await.exit(1), &["keeps starting it"]);
-    says(&run(&operator, &["why", "shop_migrate"]).await.exit(1), &["leads for the second time", "docker service rm"]);
+    says(
+        &run(&operator, &["why", "shop_migrate"]).await.exit(1),
+        &["becomes the leader a second time", "docker service rm"],
+    );
     says(&run(&operator, &["wait", "shop", "--rollback"]).await.exit(5), &["keeps repeating"]);
 
     swarm.sim.with(|world| world.remove_service("shop_migrate")).unwrap();

@@ -48,7 +48,10 @@ async fn only_data_that_is_known_to_stay_behind_needs_an_acknowledgement() {
             json!({ "api": api })
         };
         let (_swarm, operator) = deployed(&file("1")).await;
-        says(&deploy(&operator, &file("2"), &["--dry-run", "--exit-code"]).await.exit(exit), &["which stays on"]);
+        says(
+            &deploy(&operator, &file("2"), &["--dry-run", "--exit-code"]).await.exit(exit),
+            &["stays on", "but the service may"],
+        );
     }
 }
 

@@ -92,6 +92,6 @@ async fn after_its_first_run_events_or_a_release_show_what_it_had() {
             ["1", if is_known { "1" } else { "2" }],
             "{said:?}"
         );
-        assert_eq!(said.has("bill: it stays on 2"), !is_known, "{said:?}");
+        assert_eq!(said.has("bill: stays on 2"), !is_known, "{said:?}");
     }
 }

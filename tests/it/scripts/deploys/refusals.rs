@@ -45,5 +45,5 @@ async fn a_hotfix_is_refused_in_its_dry_run() {
 async fn an_unknown_label_is_named_and_does_not_stop_a_deploy() {
     let operator = swarm(&[], "").at("node-1");
     let file = json!({ "api": app("1", &[], &json!({ "labels": { "pinnace.refresh": "hold" } })) });
-    says(&deploy(&operator, &file, &[]).await.exit(0), &["`pinnace.refresh` is not understood"]);
+    says(&deploy(&operator, &file, &[]).await.exit(0), &["`pinnace.refresh` is not recognized"]);
 }

@@ -66,7 +66,7 @@ async fn a_retry_is_not_green_while_a_client_that_it_broke_stays_down() {
     let file = |patch, start| json!({ "db": database(patch, start), "web": client });
     let (swarm, operator) = deployed(&file("1", 0)).await;
     deploy(&operator, &file("2", 500), &[]).await.exit(1);
-    says(&deploy(&operator, &file("2", 0), &[]).await.exit(5), &["an earlier deploy broke it"]);
+    says(&deploy(&operator, &file("2", 0), &[]).await.exit(5), &["broken by an earlier deploy"]);
     assert_eq!(tag(&swarm, "db").await, "7.2.2");
     deploy(&operator, &file("2", 0), &[]).await.exit(1);
     run(&operator, &["redeploy", "shop_web"]).await.exit(0);

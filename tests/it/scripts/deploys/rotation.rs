@@ -105,10 +105,10 @@ async fn a_release_that_cannot_be_read_may_need_any_config_or_image() {
     assert_eq!(swarm.ask("node-1", http::Method::DELETE, "/services/pinnace-releases", &[]).await.0, 200);
 
     let said = deploy(&operator, &file("configs", 4, "1"), &["--rotate"]).await.exit(0);
-    says(&said, &["old configs stay, because a release cannot be read: its key is lost"]);
+    says(&said, &["old configs were not removed, because a release cannot be read: its encryption key is lost"]);
     assert_eq!(versions(&swarm, "configs").await, "conf conf.v2 conf.v3 conf.v4");
     for args in [&["keep"][..], &["keep", "shop"]] {
-        says(&run(&operator, args).await.exit(1), &["images may be missing", "its key is lost"]);
+        says(&run(&operator, args).await.exit(1), &["the list may be incomplete", "its encryption key is lost"]);
     }
 }
 

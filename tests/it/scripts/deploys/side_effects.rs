@@ -20,8 +20,8 @@ async fn a_canary_without_a_health_check_is_known_to_get_requests() {
             deaf["web"]["healthcheck"] = json!({ "test": "true", "interval": "1s" });
         }
         let said = deploy(&operator, &deaf, &["--stuck=20"]).await.exit(1);
-        let told =
-            ["gets requests as soon as it runs", "already gets its share"].map(|text| said.out.matches(text).count());
+        let told = ["receives requests before its probe passes", "already receives requests"]
+            .map(|text| said.out.matches(text).count());
         assert_eq!(told, [usize::from(!has_check); 2], "{said:?}");
     }
 }
@@ -52,7 +52,7 @@ async fn a_lost_network_is_named_with_those_that_stay_in_it() {
     .unwrap();
     let said =
         run(&operator, &["deploy", "shop", "-f", file.to_str().unwrap(), "--dry-run", "--exit-code"]).await.exit(7);
-    says(&said, &["it leaves the network net, which it shares with shop_proxy"]);
+    says(&said, &["the service leaves the network net, which it shares with shop_proxy"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -67,7 +67,7 @@ async fn a_new_initial_password_does_not_reach_the_data() {
     for (target, is_noted) in [("/var/lib/postgresql/data", true), ("/uploads", false)] {
         let (_swarm, operator) = deployed(&file("old", target)).await;
         let said = deploy(&operator, &file(MARKER, target), &["--dry-run", "--exit-code"]).await.exit(7);
-        assert_eq!(said.has("POSTGRES_PASSWORD counts only for an empty volume"), is_noted, "{said:?}");
+        assert_eq!(said.has("POSTGRES_PASSWORD only applies to an empty volume"), is_noted, "{said:?}");
     }
 }
 
@@ -83,8 +83,7 @@ async fn a_name_that_two_stacks_would_answer_to_is_named_if_a_client_uses_it() {
         let said = run(&operator, &["deploy", "staging", "-f", path.to_str().unwrap(), "--dry-run", "--exit-code"])
             .await
             .exit(7);
-        let expected =
-            format!("shop_db answers to the same name in a shared network, so {}", client.unwrap_or_default());
+        let expected = format!("shop_db has the same DNS name on a shared network, so {}", client.unwrap_or_default());
         assert_eq!(said.has(&expected), client.is_some(), "{said:?}");
     }
 }
@@ -111,7 +110,7 @@ async fn the_stack_that_keeps_a_rotated_secret_is_named() {
         &deploy(&operator, &file("two"), &["--rotate", "--dry-run"]).await.exit(0),
         &["may get a new version", "post_smtp"],
     );
-    says(&deploy(&operator, &file("two"), &["--rotate"]).await.exit(0), &["the old one stays in post_smtp"]);
+    says(&deploy(&operator, &file("two"), &["--rotate"]).await.exit(0), &["the old one is still used by post_smtp"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -77,8 +77,8 @@ async fn a_redirect_is_followed_on_its_host_and_is_no_proof_otherwise() {
     for (location, status, exit, words) in [
         ("/home", 200, 0, "status 200 at http://10.77.0.11:8080/home"),
         ("/home", 500, 1, "status 500 at http://10.77.0.11:8080/home"),
-        ("/up", 200, 1, "its redirects do not end"),
-        (&format!("{away}?state=secret"), 500, 0, &format!("not verified: it redirects to {away}")),
+        ("/up", 200, 1, "a redirect loop"),
+        (&format!("{away}?state=secret"), 500, 0, &format!("not verified: a redirect to {away}")),
     ] {
         let file = site("2", &[&format!("SIM_BEHAVIOUR=answers:{status}"), &format!("SIM_REDIRECT=/up {location}")]);
         let (_swarm, operator) = deployed(&answering("1", 200)).await;
@@ -165,7 +165,7 @@ async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
     let (_swarm, operator) = deployed(&logging("1", "ERROR mail 17 bounced")).await;
     assert!(!deploy(&operator, &logging("2", "ERROR mail 18 bounced"), &[]).await.exit(0).has("logged this error"));
     let said = deploy(&operator, &logging("3", &format!("ERROR no column total for {MARKER}")), &[]).await.exit(5);
-    says(&said, &["shop_web: its new tasks logged this error", "the old ones did not: no column total"]);
+    says(&said, &["shop_web: the new tasks logged this error", "the old ones did not: no column total"]);
 
     let said = deploy(&operator, &logging("500", "ERROR no template"), &[&verify(), "--json"]).await.exit(1);
     assert_eq!(said.json()["new_errors"][0]["text"], "no template");
@@ -187,7 +187,7 @@ async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
         assert_eq!(said.has("GET / 500"), variables.len() == 1, "{said:?}");
         assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
         if exit == 5 {
-            says(&said, &["logs errors since then", "`pinnace rollback shop#2"]);
+            says(&said, &["has been logging errors since", "`pinnace rollback shop#2"]);
             says(
                 &deploy(&operator, &site("2", variables), flags).await.exit(5),
                 &["has been failing since an earlier deploy"],

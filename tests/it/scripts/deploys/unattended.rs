@@ -49,8 +49,8 @@ async fn of_two_pipelines_that_start_together_one_waits() {
     let file = |commit| json!({ "api": server("2", &[commit]), "web": server("2", &[]) });
     let (other, files) = (swarm.at("node-2"), [file("COMMIT=a"), file("COMMIT=b")]);
     let (one, two) = tokio::join!(deploy(&operator, &files[0], &["--json"]), deploy(&other, &files[1], &["--json"]));
-    let (later, last) = if one.err.contains("got in first") { (&one, "COMMIT=a") } else { (&two, "COMMIT=b") };
-    says(later, &["this deploy follows it"]);
+    let (later, last) = if one.err.contains("started first") { (&one, "COMMIT=a") } else { (&two, "COMMIT=b") };
+    says(later, &["this deploy will run after it"]);
     assert_eq!([one.exit(0).json()["outcome"].clone(), two.exit(0).json()["outcome"].clone()], ["done", "done"]);
     assert_eq!(specs(&swarm).await["shop_api"]["TaskTemplate"]["ContainerSpec"]["Env"], json!([last]));
 }
@@ -69,7 +69,10 @@ async fn another_file_takes_over_and_proves_what_was_written() {
         let (swarm, _) = deployed(&file("1", "1")).await;
         assert_eq!(deploy(&killed_at(&swarm, "api"), &file(written, "2"), &[]).await.code, None);
         let options: &[&str] = if exit == 0 { &[] } else { &["--ack"] };
-        says(&deploy(&swarm.at("node-2"), &file(next, "3"), options).await.exit(exit), &["takes over"]);
+        says(
+            &deploy(&swarm.at("node-2"), &file(next, "3"), options).await.exit(exit),
+            &["this deploy continues from the state it left"],
+        );
         assert_eq!(tag(&swarm, "web").await, if exit == 0 { "3" } else { "1" });
     }
 }

@@ -47,11 +47,11 @@ async fn what_failed_before_takes_nothing_back() {
     let (swarm, operator) = deployed(&first).await;
     meddle(&swarm, "shop_outside", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
     pass(100).await;
-    says(&deploy(&operator, &stack("1", "1"), &[]).await.exit(0), &["feed: it is in trouble"]);
+    says(&deploy(&operator, &stack("1", "1"), &[]).await.exit(0), &["feed: already failing"]);
     deploy(&operator, &stack("2", "2"), &[]).await.exit(5);
     assert_eq!([tag(&swarm, "web").await, tag(&swarm, "feed").await], ["2", "2"]);
     deploy(&operator, &stack("2", "2"), &[]).await.exit(1);
-    says(&deploy(&operator, &stack("3", "2"), &[]).await.exit(0), &["feed: it has not worked"]);
+    says(&deploy(&operator, &stack("3", "2"), &[]).await.exit(0), &["feed: the service has not worked"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -113,7 +113,7 @@ async fn a_crash_after_its_own_step_still_fails_the_deploy() {
         };
         let (swarm, operator) = deployed(&file("1", 100_000)).await;
         let said = deploy(&operator, &file("2", life), &[]).await.exit(exit);
-        assert_eq!(said.has("watched again"), exit == 1, "{said:?}");
+        assert_eq!(said.has("watching the service again"), exit == 1, "{said:?}");
         let expected = if exit == 0 { "2" } else { "1" };
         assert_eq!([tag(&swarm, "api").await, tag(&swarm, "edge").await], [expected; 2]);
     }

@@ -233,14 +233,19 @@ fn in_console(hint: &str) -> regex::Regex {
     let commands = regex::Regex::new(r"`(--|pinnace |docker login )[^`]*`").unwrap();
     let literal = |text: &str| regex::escape(&squeezed(text)).replace("docker", r"docker(\-\-contextsim)?");
     let with_cluster = |command: &str| format!("{}(--contextsim)?`?", literal(command.trim_end_matches('`')));
-    let mut found = commands.find_iter(hint).map(|command| command.as_str());
-    let mut pattern = Vec::new();
-    for words in commands.split(hint) {
-        pattern.push(literal(words));
-        pattern.extend(found.next().map(|command| match KEYS.iter().find(|(start, _)| command.starts_with(start)) {
-            Some((_, key)) => format!("({}|{key})", with_cluster(command)),
-            None => with_cluster(command),
-        }));
+    let mut words = commands.split(hint);
+    let mut pattern = vec![literal(words.next().unwrap())];
+    for command in commands.find_iter(hint).map(|command| command.as_str()) {
+        let after = words.next().unwrap_or_default();
+        let mut forms = vec![format!("{}{}", with_cluster(command), literal(after))];
+        if let Some((_, key)) = KEYS.iter().find(|(start, _)| command.starts_with(start)) {
+            forms.push(format!("{key}{}", literal(after)));
+            // The console turns "`l` shows why" into "press `l` to see why".
+            for (verb, goal) in [(" lists", "tolist"), (" shows", "tosee")] {
+                forms.extend(after.strip_prefix(verb).map(|rest| format!("press{key}{goal}{}", literal(rest))));
+            }
+        }
+        pattern.push(format!("({})", forms.join("|")));
     }
     regex::Regex::new(&pattern.concat()).unwrap()
 }

@@ -83,7 +83,7 @@ async fn from_one_db_node(tag: &str, db_node: &str, way: &str, silent: Option<&s
     let (other, its_host) = if db_node == "n1" { ("n2", "host-2") } else { ("n1", "host-1") };
     if (tag, silent) == (NO_REPLICATION, Some(its_host)) {
         assert!(
-            said.has(&format!("replication to {other} is not checked")) && !said.has("the db nodes replicate"),
+            said.has(&format!("replication to {other} is not checked")) && !said.has("between the db nodes works"),
             "{context}"
         );
         return;
@@ -169,7 +169,7 @@ async fn to_continue_an_interrupted_update_passes_no_failed_member() {
         let first = operator_behind("v0.10.0", "", kill);
         assert_eq!(first.run(&command).await.code, None);
         let second = with_manifest(first.wire.swarm.at("node-2"));
-        says(&resume(&second, "shop", &[]).await, "update no further member");
+        says(&resume(&second, "shop", &[]).await, "update no more members");
         let said = resume(&second, "shop", &["--continue", "--ack"]).await.exit(1);
         assert_eq!(runs(&second), [OLD; 3].map(String::from), "{said:?}");
         says(&said, "failed before the interruption");
@@ -204,7 +204,7 @@ async fn a_rollback_cancels_the_task_that_waits() {
     assert_eq!((state(&operator), runs(&operator)), ("failed", [OLD; 3].map(String::from)));
     says(
         &operator.run(&["status", "shop"]).await.exit(0),
-        &format!("its next task deploys {BAD}, which was rolled back"),
+        &format!("the control plane's next task will deploy {BAD}, which was rolled back"),
     );
     says(&operator.run(&["apply", "shop", "--unpin", "."]).await, "`--via control-plane` changes the spec too");
     follow_hints(&operator, "").await;
@@ -252,7 +252,7 @@ async fn a_correction_restarts_nothing() {
         let said = operator.run(&["apply", "shop", "--via", "control-plane"]).await.exit(0);
         assert_eq!((tasks_of(&operator), pins(&operator)), (before, [""; 3].map(String::from)), "{said:?}");
         assert_eq!(state(&operator), "available");
-        assert!(said.has("Change the control plane's spec of shop") && !said.has("undoes it"), "{said:?}");
+        assert!(said.has("Change the control plane's spec of shop") && !said.has("undoes"), "{said:?}");
     }
 }
 
@@ -266,16 +266,19 @@ async fn a_correction_never_keeps_an_image_that_fails() {
 
     pinned_by_another(&operator, Some(1), BAD);
     task_ends(&operator).await;
-    says(&apply(&operator, &[]).await.exit(1), "so the spec must not get that image");
+    says(&apply(&operator, &[]).await.exit(1), "so that image must not go into the database spec");
 }
 
 #[tokio::test(start_paused = true)]
 async fn where_the_bad_image_may_come_back_the_plan_says_so_and_watches() {
     let operator = after_a_failed_task(0).await;
     operator.wire.swarm.sim.with(|world| world.appoint_primary(INSTANCES[1]));
-    says(&operator.run(&["apply", "shop", "--via", "control-plane"]).await.exit(3), "may deploy that image once more");
+    says(
+        &operator.run(&["apply", "shop", "--via", "control-plane"]).await.exit(3),
+        "may deploy the failed image again",
+    );
     let said = apply(&operator, &[]).await.exit(1);
-    says(&said, "which the new spec does not name");
+    says(&said, "which is not in the new spec");
     assert_eq!((runs(&operator), said.took < Duration::from_secs(90)), ([OLD; 3].map(String::from), true), "{said:?}");
 }
 
@@ -299,11 +302,11 @@ async fn what_was_down_before_is_a_warning_and_blocks_no_rollback() {
     let spread = ["apply", "shop", "--pin", &image(NO_REPLICATION), "--ack=spock-replication"];
     says(
         &operator.run(&spread).await.exit(3),
-        "postgres-n2-a has 17.9-spock5.0.6-no-replication-1, and does not work with it",
+        "postgres-n2-a already has 17.9-spock5.0.6-no-replication-1, and is failing with it",
     );
     let said = operator.run(&["apply", "shop", &pin, "--ack=spock-replication"]).await.exit(0);
     assert!(
-        said.has("replication from n2 to n1 is down, as before") && !said.has("the db nodes replicate"),
+        said.has("replication from n2 to n1 is down, as before") && !said.has("between the db nodes works"),
         "{said:?}"
     );
     operator.run(&["rollback", "shop"]).await.exit(0);

@@ -34,7 +34,8 @@ async fn a_new_image_is_blamed_for_a_server_that_has_not_started_or_replicated()
         deploy_directly(&operator, INSTANCES[2], tag);
         pass(400).await;
         let why = operator.run(&["why", INSTANCES[2]]).await.exit(1);
-        assert!(why.has(reason) && why.has(FATAL) == (tag == NO_SERVER) && !why.has("not known"), "{why:?}");
+        assert!(why.has(reason) && why.has(FATAL) == (tag == NO_SERVER), "{why:?}");
+        assert!(!why.has("cause unknown") && !why.has("not known"), "{why:?}");
         if tag == NO_SERVER {
             let mut desk = Desk::open(&operator, (120, 40));
             desk.wait("the error", 60, |text| text.contains("could not load library")).await;
@@ -54,7 +55,7 @@ async fn an_image_is_not_blamed_if_it_may_have_worked_in_between() {
         deploy_directly(&operator, INSTANCES[2], tag);
         pass(seconds).await;
         let why = operator.run(&["why", INSTANCES[2]]).await.exit(1);
-        assert!(!why.has("likely: its own deploy") && why.has(FATAL) == (tag == NO_SERVER), "{why:?}");
+        assert!(!why.has("likely: the deploy") && why.has(FATAL) == (tag == NO_SERVER), "{why:?}");
     }
 }
 
@@ -75,11 +76,11 @@ async fn the_other_db_nodes_report_on_one_whose_server_is_silent() {
     let operator = operator("v0.10.0", "");
     silence(&operator, Some("host-2"));
     let said = operator.run(&["apply", "shop", &format!("--pin=n2={}", image(OWN)), "--ack"]).await.exit(0);
-    assert!(said.has("n2-a: replication to n2 is not checked") && !said.has("the db nodes replicate"), "{said:?}");
+    assert!(said.has("n2-a: replication to n2 is not checked") && !said.has("between the db nodes works"), "{said:?}");
     assert!(last_lines(&said).iter().any(|line| line.contains("replication to n2 is not checked")), "{said:?}");
-    says(&operator.run(&["status", "shop"]).await, "does not hear from its host");
+    says(&operator.run(&["status", "shop"]).await, "has lost contact with the host");
     edit_spec(&operator, |spec| spec["orchestrator_opts"] = json!({ "swarm": { "image": image(OWN) } }));
-    says(&operator.run(&["rollback", "shop", "--dry-run"]).await, "once its server on host-2 is back");
+    says(&operator.run(&["rollback", "shop", "--dry-run"]).await, "once the control plane on host-2 is back");
 
     edit_spec(&operator, |spec| spec["orchestrator_opts"] = json!({ "swarm": { "image": image(OLD) } }));
     deploy_directly(&operator, INSTANCES[2], NO_REPLICATION);
@@ -121,5 +122,5 @@ async fn without_a_control_plane_the_log_shows_that_a_server_cannot_start() {
     let status = operator.run(&["status", "shop"]).await.exit(1);
     assert_eq!(status.out.matches("pinnace rollback").count(), 1, "{status:?}");
     let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
-    assert!(runs(&operator) == [OLD; 3] && !said.has("not help"), "{said:?}");
+    assert!(runs(&operator) == [OLD; 3] && !said.has("not help") && !said.has("unlikely to help"), "{said:?}");
 }

@@ -69,7 +69,9 @@ async fn a_rollback_is_direct_and_one_key_makes_it_last() {
 
 #[tokio::test(start_paused = true)]
 async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
-    for (version, tag, why) in [("v0.9.0", OWN, "that needs 0.10"), ("v0.10.0", UNLISTED, "has no PostgreSQL 17.13")] {
+    for (version, tag, why) in
+        [("v0.9.0", OWN, "version 0.10 or later is required"), ("v0.10.0", UNLISTED, "has no PostgreSQL 17.13")]
+    {
         let operator = operator(version, "");
         let said = apply(&operator, &["--pin", &image(tag)]).await.exit(1);
         says(&said, "error control-plane-refuses");
@@ -137,12 +139,12 @@ async fn the_plan_and_the_progress_have_a_row_for_each_instance() {
     assert_eq!(order, ["postgres-n1-b", "postgres-n1-a", "postgres-n2-a"]);
     let said = apply(&operator, &["--pin", &pin, "--verbose"]).await.exit(0);
     for line in [
-        "its db node has no replica, and is down meanwhile",
-        "postgres-n1-a: the control plane switches the primary over",
-        "postgres-n1-a: the control plane restarts it",
+        "this db node has no replica, so it is down while its instance is stopped",
+        "postgres-n1-a: the control plane is performing a switchover",
+        "postgres-n1-a: the control plane is restarting the service",
         "postgres-n1-a: control plane: updating resource swarm.postgres_service::n1-a",
         "postgres-n1-b: control plane: updating resource swarm.postgres_service::n1-b",
-        "postgres-n2-a: the db nodes replicate",
+        "postgres-n2-a: Spock replication between the db nodes works",
     ] {
         says(&said, line);
     }
@@ -220,7 +222,7 @@ async fn a_newer_build_of_the_same_version_is_named() {
     next_update(&operator).await;
     assert_eq!(runs(&operator), [older; 3]);
     apply(&operator, &["--pin", "manifest"]).await.exit(0);
-    says(&apply(&operator, &[]).await.exit(0), "has these images already");
+    says(&apply(&operator, &[]).await.exit(0), "already has these images");
     next_update(&operator).await;
     assert_eq!((runs(&operator), pins(&operator)), ([OLD; 3].map(String::from), [OLD, "", ""].map(String::from)));
 }
@@ -309,7 +311,7 @@ async fn a_version_that_the_built_in_manifest_lacks_is_blamed_on_its_age() {
     std::fs::write(&file, "postgres_version = '17.14'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
     let said = operator.run(&["plan", "shop", "--pins", file.to_str().unwrap()]).await.exit(1);
     assert!(
-        said.has("the built-in manifest is too old: it ends at 17.12") && said.has("under `[manifest]`"),
+        said.has("the built-in manifest is too old, and ends at 17.12") && said.has("under `[manifest]`"),
         "{said:?}"
     );
     assert!(!said.has("17.14-spock"), "{said:?}");
@@ -329,7 +331,7 @@ async fn a_version_that_needs_another_setting_leads_to_the_control_plane() {
 
     let back = operator.run(&["rollback", "shop"]).await.exit(3);
     says(&back, "17.9 does not start if `output_plugin_libraries` is set");
-    says(&back, &format!("`pinnace apply shop --pin {} --via control-plane", image(OLD)));
+    says(&back, &format!("`pinnace update shop --image {} --via control-plane", image(OLD)));
     apply(&operator, &["--pin", &image(OLD)]).await.exit(0);
     assert_eq!(runs(&operator), [OLD; 3]);
 }

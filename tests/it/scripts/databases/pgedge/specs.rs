@@ -68,7 +68,7 @@ async fn another_build_than_the_planned_one_stops_at_the_first_db_node() {
     says(&said, &format!("the control plane chose {other}, but the plan showed {NEW}"));
     assert_eq!((runs(&operator), has_had(&operator, INSTANCES[2], other)), ([OLD; 3].map(String::from), false));
 
-    let advice = ["apply", "database/shop", "--pin", &image(NEW), "--via", "control-plane"];
+    let advice = ["update", "database/shop", "--image", &image(NEW), "--via", "control-plane"];
     says(&said, &advice.join(" "));
     pass(60).await;
     operator.run(&advice).await.exit(0);
@@ -117,7 +117,7 @@ async fn no_plan_advises_a_way_that_would_be_refused() {
     let operator = operator("v0.10.0", MCP);
     let said = operator.run(&["plan", "shop", "--pin", &image(OWN)]).await;
     assert!(
-        said.has("this change cannot go into the database spec") && !said.has("makes the change permanent"),
+        said.has("this change cannot be stored in the database spec") && !said.has("makes the change permanent"),
         "{said:?}"
     );
 }
@@ -139,7 +139,10 @@ async fn a_mirror_needs_no_configuration_and_its_unlisted_builds_are_no_updates(
 async fn the_plan_in_a_log_mentions_the_outage_each_time() {
     let operator = operator("v0.10.0", "");
     for tag in [OWN, OTHER] {
-        says(&apply(&operator, &["--pin", &image(tag)]).await.exit(0), "has no replica, and is down meanwhile");
+        says(
+            &apply(&operator, &["--pin", &image(tag)]).await.exit(0),
+            "has no replica, so it is down while its instance is stopped",
+        );
     }
 }
 

@@ -56,7 +56,7 @@ async fn by_keys(operator: &Operator, edit: Edit) -> bool {
     }
     desk.wait("the edit", 30, |text| text.contains("1 edit, not applied")).await;
     desk.press("P");
-    desk.wait("the plan", 30, |text| text.contains("The control plane makes this") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("The control plane applies this") && text.contains("a apply")).await;
     desk.press("a");
     if matches!(edit, Edit::Pin(".", OWN)) {
         desk.wait("the turn of each instance", 60, |text| text.contains("○ waiting") && text.contains("  waiting"))
@@ -142,7 +142,7 @@ async fn a_pin_is_direct_on_request_or_if_the_control_plane_would_refuse_it() {
         desk.wait("the plan", 30, |text| text.contains("innace updates the services") && text.contains("a apply"))
             .await;
         assert_eq!(desk.text().contains(" V "), !is_refused, "{}", desk.text());
-        assert_eq!(desk.text().contains("change cannot go into"), is_refused, "{}", desk.text());
+        assert_eq!(desk.text().contains("change cannot be stored"), is_refused, "{}", desk.text());
         desk.press("a");
         desk.wait("the end", 400, |text| text.contains("Done.")).await;
         assert!(posts(&operator).is_empty());

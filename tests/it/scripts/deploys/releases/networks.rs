@@ -43,7 +43,7 @@ async fn one_command_brings_a_stack_back_with_its_networks() {
 async fn a_subnet_that_is_taken_is_left_to_docker() {
     let (swarm, _) = removed_stack().await;
     create(&swarm, &json!({ "Name": "other", "IPAM": { "Config": [{ "Subnet": "10.0.0.0/20" }] } }));
-    says(&run(&swarm.at("node-2"), &["rollback", "shop", "--release=2"]).await.exit(0), &["another subnet"]);
+    says(&run(&swarm.at("node-2"), &["rollback", "shop", "--release=2"]).await.exit(0), &["a new subnet"]);
     assert_eq!(back_network(&swarm).await["IPAM"]["Config"], json!([]));
 }
 

@@ -95,7 +95,7 @@ async fn a_restore_without_room_stops_first_on_request_and_keeps_the_policies_of
             desk.wait("the plan", 20, |text| text.contains("a apply")).await;
             desk.idle(2).await;
             desk.press("f");
-            desk.wait("the refusal of a canary", 5, |text| text.contains("the pace that you chose")).await;
+            desk.wait("the refusal of a canary", 5, |text| text.contains("the update pace that you chose")).await;
             desk.press("a");
             desk.wait("its end", 120, |text| text.contains("Done.")).await;
         } else {
@@ -162,7 +162,7 @@ async fn a_missing_secret_is_found_before_anything_changes() {
         &["docker secret create pw FILE"],
     );
     let again = crate::scripts::revisions::secret(&swarm, "pw");
-    says(&run(&operator, &["rollback", "shop", "--release=2"]).await.exit(3), &["was created again since"]);
+    says(&run(&operator, &["rollback", "shop", "--release=2"]).await.exit(3), &["has been recreated since"]);
     assert!(operator.writes().is_empty());
     run(&operator, &["rollback", "shop", "--release=2", "--ack"]).await.exit(0);
     assert_eq!(
@@ -230,7 +230,7 @@ async fn a_rollback_past_several_bad_deploys_is_not_doubted() {
         pass(12).await;
     }
     let operator = swarm.at("node-2");
-    says(&run(&operator, &["why", "shop_api"]).await, &["failing before its last deploy"]);
+    says(&run(&operator, &["why", "shop_api"]).await, &["already failing before the last deploy"]);
     let said = run(&operator, &["rollback", "shop"]).await.exit(0);
     assert!(!said.has("may not help"), "{said:?}");
 }

@@ -122,7 +122,7 @@ async fn a_forged_release_is_named_and_blocks_nothing() {
         let name = format!("{}{number}", genuine.name.strip_suffix('1').unwrap());
         docker.create_config(&name, &genuine.labels, data).await.unwrap();
     }
-    says(&hotfix(&operator, 1).await.exit(0), &["kept as release 3"]);
+    says(&hotfix(&operator, 1).await.exit(0), &["stored as release 3"]);
     says(&run(&operator, &["rollback", "shop", "--release=2"]).await.exit(1), &["damaged or forged"]);
     for args in [&["releases", "shop"][..], &["rollback", "shop"]] {
         says(&run(&operator, args).await.exit(0), &["release 2 is skipped: it is damaged or forged"]);
@@ -135,7 +135,7 @@ async fn a_release_that_the_swarm_refuses_blocks_no_change() {
     let (swarm, _) = enabled().await;
     let operator = swarm
         .filtered("node-1", |call| call.body.contains("pinnace.release.").then_some((400, r#"{"message":"no room"}"#)));
-    says(&hotfix(&operator, 1).await.exit(0), &["no release is stored", "no room"]);
+    says(&hotfix(&operator, 1).await.exit(0), &["the release was not stored", "no room"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -152,7 +152,7 @@ async fn the_key_is_in_no_output_and_its_loss_is_reported() {
     assert!(state.contains("shop_api") && !state.contains(&key));
     desk.hang_up().await;
     remove(&swarm, "/services/pinnace-releases").await;
-    says(&run(&operator, &["status"]).await.exit(0), &["the key of the releases is lost", "pinnace-releases"]);
+    says(&run(&operator, &["status"]).await.exit(0), &["the encryption key for releases is lost", "pinnace-releases"]);
     hotfix(&operator, 1).await.exit(0);
     pass(20).await;
     run(&operator, &["releases", "enable"]).await.exit(0);

@@ -27,7 +27,7 @@ async fn a_change_keeps_what_it_finds_and_what_it_leaves() {
     let (swarm, operator) = enabled().await;
     set_variables(&swarm, "shop_web", &["A=1"]);
     pass(60).await;
-    says(&hotfix(&operator, 1).await.exit(0), &["kept as release 3"]);
+    says(&hotfix(&operator, 1).await.exit(0), &["stored as release 3"]);
     for args in
         [&["scale", "shop_api=3"][..], &["redeploy", "shop_web"], &["scale", "shop_web=0", "--ack"], &["record"]]
     {
@@ -51,7 +51,7 @@ async fn another_tools_deploy_is_kept_by_wait_record_and_the_console_once_it_wor
     assert_eq!(run(&operator, &["wait", "shop", "--json"]).await.exit(0).json()["release"], 2);
     set_variables(&swarm, "shop_api", &["A=2"]);
     pass(60).await;
-    says(&run(&operator, &["record"]).await.exit(0), &["kept as release 3"]);
+    says(&run(&operator, &["record"]).await.exit(0), &["stored as release 3"]);
     let mut desk = Desk::open(&operator, (80, 24));
     set_variables(&swarm, "shop_api", &["A=3"]);
     desk.idle(200).await;

@@ -103,7 +103,10 @@ async fn a_replaced_password_returns_only_with_an_acknowledgement() {
     assert_eq!(warnings(&operator, &["rollback", "shop_api"]).await, ["old-password"]);
     let restore = ["rollback", "shop", "--release=1"];
     insta::assert_snapshot!(run(&operator, &restore).await.exit(3).out);
-    says(&run(&operator, &[&restore[..], &["--without=PASWORD", "--ack"]].concat()).await.exit(1), &["no such part"]);
+    says(
+        &run(&operator, &[&restore[..], &["--without=PASWORD", "--ack"]].concat()).await.exit(1),
+        &["restores no setting with that name"],
+    );
 
     for is_removed in [false, true] {
         if is_removed {
