@@ -436,7 +436,7 @@ pub fn stuck(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
     phase(&mut state, 1, StepPhase::Verify, 100);
     at_work(&mut state, 1);
-    let text = "another tool edited other parts of it meanwhile (Labels): these edits are kept".into();
+    let text = "another tool changed other settings in the meantime (Labels): these edits are kept".into();
     event(&mut state, ChangeEventKind::Noted { unit: 1, text });
     let error =
         "no suitable node (scheduling constraints not satisfied on 5 nodes; 1 node not available for new tasks)";

@@ -228,8 +228,9 @@ async fn the_list_of_images_holds_still_from_its_first_tags_on() {
         desk.press("I");
         let mut headings = BTreeSet::new();
         for _ in 0..5 {
+            let is_unlisted = |text: &str| text.contains("loading the tags") || text.contains("cannot list the tags");
             let listed =
-                desk.frames().await.into_iter().filter(|text| text.contains(" tags of ") && !text.contains("asking"));
+                desk.frames().await.into_iter().filter(|text| text.contains(" tags of ") && !is_unlisted(text));
             headings
                 .extend(listed.filter_map(|text| Some(text.lines().find(|line| line.contains("BUILT"))?.to_owned())));
         }
@@ -422,7 +423,7 @@ async fn a_plan_says_who_stays_up_and_what_it_pins_and_its_notes_hide_no_row() {
     assert!(has_row(" docs ", "  rolling") && has_row(" backup ", "  down until it starts"), "{}", desk.text());
 
     desk.resize((120, 40));
-    assert!(desk.text().contains("Pins of shop afterwards: shop_agent 0.5.1, "), "{}", desk.text());
+    assert!(desk.text().contains("Pin changes in shop: shop_agent is pinned to 0.5.1, "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

@@ -31,7 +31,7 @@ async fn the_cursor_is_always_visible_and_down_skips_no_row() {
             for (_swarm, operator) in swarms().into_iter().take(sample::amount(1, 3)) {
                 let mut desk = arrive(&operator, size).await;
                 open(&mut desk, keys).await;
-                if desk.text().contains("no task of it is known") {
+                if desk.text().contains("no tasks are known for this node") {
                     continue;
                 }
                 desk.press("page-up page-up page-up");

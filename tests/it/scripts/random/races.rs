@@ -10,7 +10,7 @@ const ROUNDS: u64 = 50;
 
 /// Returns true if the output names the owner of the change.
 fn says_whose(text: &str, change: &str) -> bool {
-    text.contains("ops on manager") && (text.contains(change) || text.contains("changed the group meanwhile"))
+    text.contains("ops on manager") && (text.contains(change) || text.contains("made another change in the meantime"))
 }
 
 /// Returns the pin arguments of a round; most of them change no service.
@@ -79,7 +79,7 @@ async fn consoles(round: u64) {
     first.press("a");
     tokio::time::sleep(Duration::from_millis(round % 6)).await;
     second.press("a");
-    let told = |text: &str| text.contains("Done.") || text.contains("meanwhile") || text.contains("is not finished");
+    let told = |text: &str| text.contains("Done.") || text.contains("meantime") || text.contains("is not finished");
     tokio::join!(first.wait("an outcome", 60, told), second.wait("an outcome", 60, told));
     let (one, two) = (first.text(), second.text());
 

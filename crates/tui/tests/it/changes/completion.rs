@@ -67,7 +67,7 @@ fn it_opens_at_once_and_fills_as_answers_come() {
     );
     assert_eq!(picks(&state), Vec::<&str>::new());
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains(&format!("asking for the tags of {REPOSITORY} …")), "{screen}");
+    assert!(screen.contains(&format!("loading the tags of {REPOSITORY} …")), "{screen}");
 
     let effects = manifest(&mut state);
     let (asked_for, newer) = ("17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1");
@@ -205,7 +205,7 @@ fn a_registry_that_refuses_says_why_and_the_manifest_is_still_there() {
     manifest(&mut state);
     for (why, told) in [
         (LookupError::Denied, "ghcr.io refuses the credentials used here"),
-        (LookupError::NoCredentials, "ghcr.io requires a login, and pinnace has none"),
+        (LookupError::NoCredentials, "ghcr.io requires a login, and pinnace has no credentials for it"),
         (LookupError::Unreachable("connection refused".into()), "ghcr.io cannot be reached: connection refused"),
         (LookupError::NotFound, "ghcr.io has no repository `pgedge/pgedge-postgres`"),
         (LookupError::RateLimited, "ghcr.io is rate-limiting requests"),
@@ -243,7 +243,7 @@ fn the_word_tells_what_it_follows() {
     let at = Some(Time(state.model.now.0 - 7_200_000));
     let old = VersionManifest { origin, at, problem: Some("no answer within 10 s".into()), ..(*value).clone() };
     let screen = about(old, &mut state);
-    for text in ["(https://x.example/m.json, cached on disk, 2h old;", "not renewed: no answer within 10 s"] {
+    for text in ["(https://x.example/m.json, cached on disk, 2h old;", "could not be updated: no answer within 10 s"] {
         assert!(screen.contains(text), "{text}\n{screen}");
     }
     let fact = Fact::Failed {
@@ -308,7 +308,7 @@ fn a_stack_is_completed_by_its_service_and_not_by_the_whole() {
     press(&mut state, "tab");
     assert_eq!(picks(&state), Vec::<&str>::new());
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("These services run different repositories. Type a whole image."), "{screen}");
+    assert!(screen.contains("These services use different repositories. Type a full image reference."), "{screen}");
 }
 
 #[test]

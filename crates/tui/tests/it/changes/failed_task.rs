@@ -59,6 +59,6 @@ fn a_task_that_the_swarm_no_longer_has_is_named_with_its_error() {
     send(&mut state, Msg::TaskLog { task: "later".into(), lines });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("slot 1 on mgr-2: exit 3"), "{text}");
-    assert!(text.contains("its log cannot be read: the swarm no longer has this task"), "{text}");
+    assert!(text.contains("cannot read the task's log: the swarm no longer has this task"), "{text}");
     assert!(!text.contains("failed first"), "{text}");
 }

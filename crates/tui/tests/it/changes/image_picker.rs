@@ -31,7 +31,7 @@ fn opened(width: u16, height: u16) -> State {
     let tags_of = FactQuery::Tags(REPOSITORY.into());
     let is_asked = |effect: &Effect| matches!(effect, Effect::SendQueries { wants, .. } if wants.contains(&tags_of));
     assert!(effects.iter().any(is_asked), "{effects:?}");
-    assert!(lines_of(&state).join("\n").contains("asking"), "{:?}", lines_of(&state));
+    assert!(lines_of(&state).join("\n").contains("loading the tags"), "{:?}", lines_of(&state));
     manifest(&mut state);
     tags(&mut state, REPOSITORY, TAGS);
     image(&mut state, NEWER, 'c', 2);
@@ -63,7 +63,7 @@ fn a_tag_that_moved_is_not_called_unlikely_to_move() {
         press(&mut state, "I");
         tags(&mut state, REPOSITORY, TAG);
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("names @cf2e3d4c now") && !text.contains("unlikely to move"), "{text}");
+        assert!(text.contains("now points to @cf2e3d4c") && !text.contains("unlikely to move"), "{text}");
     }
 }
 
@@ -108,7 +108,7 @@ fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
     scenario::send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
     press(&mut state, "enter");
     let said = state.model.notice.take().map(|notice| notice.text);
-    assert_eq!(said.as_deref(), Some("choose: move to a row, or type an image"));
+    assert_eq!(said.as_deref(), Some("choose: select a row, or type an image"));
     type_text(&mut state, "9.9-hotfix");
     let text = lines_of(&state).join("\n");
     assert!(text.contains("▌9.9-hotfix         as typed"), "{text}");

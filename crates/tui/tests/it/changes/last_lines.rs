@@ -12,9 +12,9 @@ use crate::scenario::{self, CHANGE, event, send};
 fn a_unit_in_work_is_awaited_and_the_outcome_is_named() {
     let mut state = scenario::working(120, 40);
     let left = LeftChanges::of(&state);
-    assert_eq!(left.awaited(&state), ["finishing the current step of the change of storefront …"]);
+    assert_eq!(left.awaited(&state), ["finishing the current step of the change to storefront …"]);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() });
-    assert_eq!(left.outcomes(&state), ["the change of storefront ended: done"]);
+    assert_eq!(left.outcomes(&state), ["the change to storefront ended: done"]);
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn an_unfinished_change_is_named_with_the_whole_command_that_continues_it() {
     {
         name.clone_into(&mut state.model.clusters[ClusterId::FIRST].name);
         let command =
-            format!("the change of storefront is unfinished; continue with `pinnace resume storefront#1{option}`");
+            format!("the change to storefront is unfinished; continue with `pinnace resume storefront#1{option}`");
         assert_eq!(left.outcomes(&state), [command]);
     }
     state.model.clusters[ClusterId::FIRST].has_local_journal = true;
@@ -38,7 +38,7 @@ fn an_unfinished_change_is_named_with_the_whole_command_that_continues_it() {
         left.outcomes(&state)
     );
     state.model.tour = Some(Tour::default());
-    assert_eq!(left.outcomes(&state), ["the change of storefront is unfinished, and ends with the demo"]);
+    assert_eq!(left.outcomes(&state), ["the change to storefront is unfinished, and ends with the demo"]);
 }
 
 #[test]

@@ -57,7 +57,8 @@ fn a_unit_at_the_end_of_the_order_says_why_it_does_not_move() {
     let mut state = scenario::night(120, 40);
     state.fleet.cursor = Some(FleetRowId::Group(GroupKey::parse("stack/shop").unwrap()));
     press(&mut state, "d");
-    for (keys, expected) in [("g g shift-up", "it is already the first step"), ("} } }", "it is already the last step")]
+    for (keys, expected) in
+        [("g g shift-up", "this is already the first step"), ("} } }", "this is already the last step")]
     {
         press(&mut state, keys);
         let said = state.model.notice.take().map(|notice| notice.text).unwrap_or_default();

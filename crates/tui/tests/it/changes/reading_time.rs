@@ -34,7 +34,8 @@ fn a_word_typed_into_the_fleet_applies_no_plan() {
         let mut state = scaled(120, 40, "shop_web", "+");
         assert_eq!(type_at(&mut state, gap, "a t a b a a"), 0, "{gap} ms");
         let said = state.model.notice.as_ref().map(|notice| (notice.text.as_str(), notice.hint.as_str()));
-        let expected = ("apply: shown just now, so not confirmed yet", "read it, then press a again");
+        let expected =
+            ("apply: ignored, because the screen has only just changed", "read the screen, then press a again");
         assert_eq!(said, Some(expected));
         assert!(!text(&state).contains("a apply"), "{}", text(&state));
         pass(&mut state, 500);

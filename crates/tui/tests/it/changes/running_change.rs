@@ -322,7 +322,7 @@ fn a_pause_names_what_else_needs_attention() {
         let mut state = scenario::scaled(200, 60, "storefront-n2-host-3", "left d");
         found(&mut state, &pinned(PG, '1'), '1');
         // The tag of one instance has no version, so the plan reads it from the image.
-        assert!(lines_of(&state).join("\n").contains("Reading the details of the images"));
+        assert!(lines_of(&state).join("\n").contains("Reading image details"));
         found(&mut state, WRONG, '6');
         // The connected node once ran that digest, and is asked whether it still has it.
         let asked = pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6');
@@ -340,7 +340,7 @@ fn a_pause_names_what_else_needs_attention() {
         let learned = FactUpdate::Local(asked, Fact::Known { value, at: NOW, via: FactSource::Engine });
         send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("the build that runs is not known") && text.contains("preview"), "{text}");
+        assert!(text.contains("the running build is unknown") && text.contains("preview"), "{text}");
         press(&mut state, "w");
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
@@ -349,7 +349,7 @@ fn a_pause_names_what_else_needs_attention() {
     };
     let mut state = paused();
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("Continue with the next?") && !text.contains("Another tool changed"), "{text}");
+    assert!(text.contains("Continue with the next?") && !text.contains("Another tool"), "{text}");
     assert!(text.contains("storefront-n1-host-2 needs attention, as before the change."), "{text}");
     let crash = Some((TaskState::Failed, "task: non-zero exit (1)"));
     let seen = edited(&state, |service| service.editable_fields.image = pinned(WRONG, '9'), crash);
@@ -379,20 +379,21 @@ fn a_failure_that_another_client_mended_is_not_offered_to_be_rolled_back() {
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
     event(&mut state, ChangeEventKind::Asked { question: Question::Failed { unit: 1 } });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("return n1 on mgr-2 to") && !text.contains("Another tool"), "{text}");
+    assert!(text.contains("roll back n1 on mgr-2 to") && !text.contains("Another tool"), "{text}");
     pass(&mut state, 5000);
     let mended = One::new("storefront-n1-host-2", &pinned(WRONG, '8'), 1).database("storefront", "n1").up("mgr-2", 1);
     let tasks = Observation::Tasks { service: mended.service.id.clone(), tasks: mended.tasks };
     let seen = vec![Observation::SomeServices(vec![mended.service]), tasks];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let text = lines_of(&state).join("\n");
-    let now = "Another tool changed storefront-n1-host-2 since: now on 18.3-spock5.0.6-standard-2@8f2e · 1/1 running.";
-    assert!(text.contains(now) && !text.contains("return n1") && !text.contains("look at its logs"), "{text}");
+    let now =
+        "Another tool has since changed storefront-n1-host-2: now on 18.3-spock5.0.6-standard-2@8f2e · 1/1 running.";
+    assert!(text.contains(now) && !text.contains("roll back n1") && !text.contains("look at its logs"), "{text}");
     assert_eq!(orders(&press(&mut state, "R")), [], "nothing is left to roll back");
     assert_eq!(orders(&press(&mut state, "K")), [OperatorCommand::KeepAsIs]);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Partial, text: "partial: n1".into() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("another tool has replaced what it changed.") && text.contains(now), "{text}");
+    assert!(text.contains("another tool has overwritten its changes.") && text.contains(now), "{text}");
 }
 
 #[test]
@@ -405,7 +406,7 @@ fn every_outcome_names_what_needs_attention() {
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Superseded });
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::RolledBackByUser, text: String::new() });
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("The update was called off."), "nothing was rolled back: {text}");
+    assert!(text.contains("The update was cancelled."), "nothing was rolled back: {text}");
 }
 
 #[test]
@@ -449,7 +450,7 @@ fn quitting_finishes_no_unit_while_the_change_waits_for_an_answer() {
     for (mut state, finishes) in [(scenario::working(120, 40), true), (scenario::asking(120, 40), false)] {
         press(&mut state, "esc q");
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("Any manager can resume the change later."), "{text}");
+        assert!(text.contains("You can resume the change later from any manager."), "{text}");
         assert_eq!(text.contains("finishes the current step first"), finishes, "{text}");
     }
 }
@@ -479,7 +480,7 @@ fn an_outcome_is_told_once_and_only_where_it_was_not_seen() {
     let mut state = scenario::working(120, 40);
     press(&mut state, "esc");
     event(&mut state, end);
-    assert_eq!(state.model.notice.as_ref().unwrap().text, "the change of storefront ended: done");
+    assert_eq!(state.model.notice.as_ref().unwrap().text, "the change to storefront ended: done");
     press(&mut state, "j");
     assert_eq!(over(&mut state), None, "once");
 }
@@ -488,7 +489,7 @@ fn an_outcome_is_told_once_and_only_where_it_was_not_seen() {
 fn a_change_left_open_is_offered_by_images_and_taken_over() {
     let mut state = scenario::left(120, 40);
     let screen = crate::pictures::screens::lines_of(&state).join("\n");
-    assert!(screen.contains("bring n1 on mgr-2, n2 on mgr-2 to 18.3-spock5.0.6-standard-2@2f2e"), "{screen}");
+    assert!(screen.contains("set n1 on mgr-2, n2 on mgr-2 to 18.3-spock5.0.6-standard-2@2f2e"), "{screen}");
     let effects = press(&mut state, "R enter");
     let resumed = effects.iter().find_map(|effect| match effect {
         Effect::Execute { admitted, .. } => Some((admitted.takeover()?.order, admitted.plan().id.clone())),
@@ -517,11 +518,11 @@ fn a_change_left_open_promises_only_what_its_services_still_allow() {
     let mut state = scenario::left(120, 40);
     scenario::has_image(&mut state, "storefront-n1-host-2", &pinned(PG, '1'));
     let screen = lines_of(&state).join(" ").split_whitespace().collect::<Vec<_>>().join(" ");
-    let note = "n1 on mgr-2 has 17.9-spock5.0.6-standard-2@1f2e: its update was not carried out, or was reversed.";
-    assert!(screen.contains(&note[..44]) && !screen.contains("R return n1 on mgr-2, n1 on mgr-2"), "{screen}");
+    let note = "n1 on mgr-2 has 17.9-spock5.0.6-standard-2@1f2e: the update was not applied, or was reverted.";
+    assert!(screen.contains(&note[..44]) && !screen.contains("R roll back n1 on mgr-2, n1 on mgr-2"), "{screen}");
     scenario::has_image(&mut state, "storefront-n1-host-2", "my-custom-image");
     let screen = lines_of(&state).join("\n");
-    assert!(screen.contains("Another tool changed storefront-n1-host-2 since"), "{screen}");
+    assert!(screen.contains("Another tool has since changed storefront-n1-host-2"), "{screen}");
     assert!(screen.contains("C  ask about n1 on mgr-2, which another tool changed"), "{screen}");
 }
 
@@ -529,7 +530,7 @@ fn a_change_left_open_promises_only_what_its_services_still_allow() {
 fn a_finished_unit_that_was_reversed_is_named_before_its_change_is_resumed() {
     let mut state = scenario::left(200, 60);
     assert!(
-        lines_of(&state).join(" ").contains("return n1 on mgr-2, n1 on mgr-2 to"),
+        lines_of(&state).join(" ").contains("roll back n1 on mgr-2, n1 on mgr-2 to"),
         "{}",
         lines_of(&state).join("\n")
     );
@@ -539,8 +540,8 @@ fn a_finished_unit_that_was_reversed_is_named_before_its_change_is_resumed() {
     service.updated = Some(state.model.now);
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
     let screen = lines_of(&state).join("\n");
-    let note = "n1 on mgr-2 has 17.9-spock5.0.6-standard-2@1f2e again: its update was reversed.";
-    assert!(screen.contains(note) && screen.contains("return n1 on mgr-2 to"), "{screen}");
+    let note = "n1 on mgr-2 has 17.9-spock5.0.6-standard-2@1f2e again: the update was reverted.";
+    assert!(screen.contains(note) && screen.contains("roll back n1 on mgr-2 to"), "{screen}");
 }
 
 #[test]
@@ -553,7 +554,7 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert_eq!(plan.shown, before, "the plan on screen never changes by itself");
-    assert_eq!(plan.fresh, Freshness::Stale("storefront-n1-host-2 runs 18.3-spock5.0.6-standard-2 now".into()));
+    assert_eq!(plan.fresh, Freshness::Stale("storefront-n1-host-2 now runs 18.3-spock5.0.6-standard-2".into()));
     let effects = press(&mut state, "a");
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })));
     press(&mut state, "ctrl-r");
@@ -621,7 +622,7 @@ fn a_read_only_cluster_applies_nothing() {
     let mut state = scenario::plan(120, 40);
     state.model.clusters[ClusterId::FIRST].guard = WriteProtection::ReadOnly;
     assert!(!applied(&press(&mut state, "a")));
-    assert_eq!(state.model.notice.unwrap().text, "apply: this cluster is read-only here");
+    assert_eq!(state.model.notice.unwrap().text, "apply: this cluster is set to read-only");
 }
 
 /// Returns the copied permanent fix, and the notice about it.
@@ -691,13 +692,13 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
     assert_eq!(text(&state), wanted);
     let notice = state.model.notice.clone().unwrap();
     assert_eq!(notice.text, "imported from pgEdge's spec: the images of the database, n2, and versions");
-    assert_eq!(notice.hint, "press ctrl-z to undo it; press m for 2 findings");
+    assert_eq!(notice.hint, "press ctrl-z to undo; press m for 2 findings");
     let told: Vec<_> = state.model.messages.iter().map(|notice| notice.text.as_str()).collect();
     assert!(
         told.iter().any(|text| text.contains("not imported, because pins only set images: database_users")),
         "{told:?}"
     );
-    assert!(told.iter().any(|text| text.contains("orchestrator_opts of n2 name no image")), "{told:?}");
+    assert!(told.iter().any(|text| text.contains("orchestrator_opts of n2 have no image")), "{told:?}");
     effects.extend(pass(&mut state, 400));
     assert!(
         effects.contains(&Effect::SaveDraft { cluster: ClusterId::FIRST, group: group(), text: wanted.into() }),
@@ -707,14 +708,13 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
     press(&mut state, "ctrl-z ctrl-z");
     assert_eq!(text(&state), before);
     // Text that is no spec is not inserted, so none of it gets into a draft.
-    for pasted in ["{ \"password\": \"hunter2\" }", "{ \"nodes\": [ \"hunter2\""] {
+    for (pasted, told) in [
+        ("{ \"password\": \"hunter2\" }", "not pasted: this is not a pgEdge spec"),
+        ("{ \"nodes\": [ \"hunter2\"", "not pasted: the text is not valid JSON"),
+    ] {
         let effects = send(&mut state, Msg::Paste(pasted.into()));
         assert!(!format!("{effects:?}").contains("hunter2") && text(&state) == before, "{effects:?}");
-        assert!(
-            state.model.notice.as_ref().unwrap().text.starts_with("not pasted: it is not "),
-            "{:?}",
-            state.model.notice
-        );
+        assert!(state.model.notice.as_ref().unwrap().text.starts_with(told), "{:?}", state.model.notice);
     }
     send(&mut state, Msg::Paste("{ not json".into()));
     assert!(text(&state).contains("{ not json"), "any other text is put in");
@@ -773,7 +773,7 @@ fn what_was_planned_is_not_said_to_be_so_now() {
     assert!(!text.contains("none was running") && !text.contains("instance   n1 on"), "{text}");
     press(&mut state, "D");
     let text = lines_of(&state).join("\n");
-    assert!(text.split_once("As it was planned:").is_some_and(|(_, rest)| rest.contains("none was running")), "{text}");
+    assert!(text.split_once("Original plan:").is_some_and(|(_, rest)| rest.contains("none was running")), "{text}");
 }
 
 #[test]
@@ -803,7 +803,7 @@ fn the_manifest_is_only_proposed_where_it_means_the_pinned_image() {
         found(&mut state, image, '1');
         press(&mut state, "up");
         let shown = lines_of(&state).join("\n");
-        assert!(shown.contains("it is the manifest image for"), "{shown}");
+        assert!(shown.contains("this is the manifest image for"), "{shown}");
         assert_eq!(shown.contains("to follow the manifest instead"), is_proposed, "{shown}");
     }
 }

@@ -71,7 +71,7 @@ fn a_number_is_typed_and_checked() {
 fn a_typed_difference_counts_from_the_number_on_the_screen() {
     let mut state = scaled(120, 40, "shop_web", "# - 6 enter");
     assert!(
-        state.model.notice.as_ref().unwrap().text.contains("cannot remove 6 of its replicas: it has 5"),
+        state.model.notice.as_ref().unwrap().text.contains("cannot scale down by 6: the replica count is 5"),
         "{:?}",
         state.model.notice
     );
@@ -94,11 +94,7 @@ fn a_stopped_service_starts_and_what_has_no_number_says_so() {
     report(&mut state, "shop_web", |service| service.mode = ServiceMode::Global);
     for key in ["+", "-", "#"] {
         press(&mut state, key);
-        assert!(
-            state.model.notice.as_ref().unwrap().text.contains("one task on each of its nodes"),
-            "{:?}",
-            state.model.notice
-        );
+        assert!(state.model.notice.as_ref().unwrap().text.contains("one task per node"), "{:?}", state.model.notice);
     }
     assert!(state.screens.is_empty() && state.modal.is_none());
 }
@@ -144,7 +140,11 @@ fn a_number_is_never_for_the_service_that_took_the_place() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     press(&mut state, "enter");
     assert!(state.screens.is_empty() && state.modal.is_none());
-    assert!(state.model.notice.as_ref().unwrap().text.contains("changed meanwhile"), "{:?}", state.model.notice);
+    assert!(
+        state.model.notice.as_ref().unwrap().text.contains("changed while you were typing"),
+        "{:?}",
+        state.model.notice
+    );
 }
 
 #[test]
@@ -163,5 +163,9 @@ fn without_an_older_image_a_rollback_names_the_way_to_undo_the_scaling() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     press(&mut state, "R");
     assert!(state.screens.is_empty(), "no plan opens");
-    assert!(format!("{:?}", state.model.notice).contains("press `h`, then `R` there"), "{:?}", state.model.notice);
+    assert!(
+        format!("{:?}", state.model.notice).contains("to undo it, press `h`, then `R`"),
+        "{:?}",
+        state.model.notice
+    );
 }

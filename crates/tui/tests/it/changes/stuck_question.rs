@@ -26,7 +26,7 @@ fn a_question_about_what_is_stuck_goes_by_itself() {
     event(&mut state, ChangeEventKind::Withdrawn);
     assert_eq!(state.context(), KeyContext::Change, "there is nothing to go past any more");
     assert_eq!(orders(&press(&mut state, "C")), []);
-    assert!(!crate::pictures::screens::lines_of(&state).join("\n").contains("neither fails"));
+    assert!(!crate::pictures::screens::lines_of(&state).join("\n").contains("making no progress"));
     let mut state = scenario::stuck(100, 30);
     assert_eq!(orders(&press(&mut state, "C enter")), [OperatorCommand::Continue]);
     assert_eq!(orders(&press(&mut scenario::stuck(100, 30), "K")), [OperatorCommand::KeepAsIs]);
@@ -71,8 +71,8 @@ fn a_running_rollback_is_undone_only_after_a_question() {
 fn a_takeover_says_what_it_waits_for_and_until_when() {
     let group = GroupKey::parse("database/storefront").unwrap();
     for (owner, expected) in [
-        ("", "Taking the change over: journaling that this console has it now …"),
-        ("1f2e", "Waiting for a sign of life from root (sudo by ops, ssh from 10.0.0.7) on mgr-1"),
+        ("", "Taking over the change: recording the new owner in the journal …"),
+        ("1f2e", "Checking whether root (sudo by ops, ssh from 10.0.0.7) on mgr-1 is still running this change"),
     ] {
         let mut state = scenario::left(200, 60);
         let mut ticket = state.model.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().ticket.clone();
@@ -89,6 +89,6 @@ fn a_takeover_says_what_it_waits_for_and_until_when() {
         );
         let text = crate::pictures::screens::lines_of(&state).join("\n");
         assert!(text.contains(expected), "{text}");
-        assert_eq!(text.contains("it is yours"), !owner.is_empty(), "{text}");
+        assert_eq!(text.contains("you take over after"), !owner.is_empty(), "{text}");
     }
 }

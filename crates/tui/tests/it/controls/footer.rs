@@ -47,7 +47,7 @@ fn the_key_back_to_the_pin_names_its_image() {
     let mut state = console(120, 40, seen);
     press(&mut state, "n n");
     let footer = footer(&state);
-    assert!(footer.contains("= to pin my-custom-image  A accept"), "{footer}");
+    assert!(footer.contains("= restore pin my-custom-image  A accept"), "{footer}");
 }
 
 #[test]

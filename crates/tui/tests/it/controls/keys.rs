@@ -358,7 +358,7 @@ fn closed_screens_open_again_until_another_is_opened() {
     assert!(depth(&state) == 2 && !is_timeline(&state), "its history");
     press(&mut state, "alt-right");
     assert_eq!(depth(&state), 2);
-    assert!(state.model.notice.as_ref().is_some_and(|notice| notice.text.contains("no screen was closed")));
+    assert!(state.model.notice.as_ref().is_some_and(|notice| notice.text.contains("no closed screen to reopen")));
 }
 
 #[test]
@@ -394,7 +394,7 @@ fn the_history_of_a_service_says_so_and_names_the_key_for_the_whole_cluster() {
     let mut state = console(120, 40, seen);
     state.fleet.cursor = Some(FleetRowId::Service("shop_web-id".into()));
     let help = Action::History.help();
-    assert!(help.contains("of the service or group that this screen is about"), "{help}");
+    assert!(help.contains("of the current service, stack or database"), "{help}");
     press(&mut state, "enter h");
     let shown = lines_of(&state);
     assert!(shown[1].contains("History of shop_web") && shown[39].contains("h history of the cluster"), "{shown:#?}");

@@ -75,7 +75,7 @@ fn changes_are_found_by_their_reason_and_findings_by_their_text() {
     press(&mut state, "enter");
     assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "shop_db"));
     let notice = state.model.notice.clone().unwrap();
-    assert!(notice.text.contains("no digest") && notice.hint.contains("pin it"), "{notice:?}");
+    assert!(notice.text.contains("no digest") && notice.hint.contains("pin the image"), "{notice:?}");
 }
 
 #[test]
@@ -90,7 +90,8 @@ fn what_vanished_meanwhile_is_not_opened() {
     assert!(lines_of(&state).join("\n").contains("no longer exists"));
     press(&mut state, "enter");
     assert!(
-        state.screens.is_empty() && state.model.notice.as_ref().is_some_and(|one| one.text == "it no longer exists")
+        state.screens.is_empty()
+            && state.model.notice.as_ref().is_some_and(|one| one.text == "that item no longer exists")
     );
 }
 
@@ -106,7 +107,7 @@ fn five_thousand_services_are_searched_while_typing() {
         times.push(format!("{keys} {:?}", before.elapsed()));
     }
     println!("{}", times.join(", "));
-    assert!(lines_of(&state).join("\n").contains("more: type more letters"));
+    assert!(lines_of(&state).join("\n").contains("more: keep typing"));
 }
 
 #[test]
@@ -125,7 +126,8 @@ fn commands_are_found_by_the_words_that_people_bring_along() {
     let cases = [
         ("where", "filter"),
         ("find", "filter"),
-        ("restart", "redeploy"),
+        ("restart", "restart"),
+        ("redeploy", "restart"),
         ("undo", "roll back"),
         ("revert", "roll back"),
         ("update", "image"),
@@ -144,7 +146,7 @@ fn commands_are_found_by_the_words_that_people_bring_along() {
 #[test]
 fn what_ends_or_changes_something_is_never_found_by_a_weak_match() {
     // All are in the names or the descriptions of `quit`, `suspend` and `roll back`.
-    for typed in ["anywhere", "ends", "console", "shell", "it", "uit", "ack", "o"] {
+    for typed in ["typing", "ends", "console", "shell", "it", "uit", "ack", "o"] {
         let mut state = night();
         search(&mut state, typed);
         let Some(Dialog::Palette(palette)) = &state.modal else { panic!("{:?}", state.modal) };

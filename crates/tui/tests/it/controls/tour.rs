@@ -20,7 +20,7 @@ fn the_tour_hides_nothing() {
     for (width, height) in [(80, 24), (120, 40)] {
         let state = touring(scenario::night, width, height, "right");
         let text = lines_of(&state).join("\n");
-        assert!(text.contains("2 crashes in 2 min") && text.contains("read what the failing service wrote"), "{text}");
+        assert!(text.contains("2 crashes in 2 min") && text.contains("read the failing service's log"), "{text}");
         insta::assert_snapshot!(format!("tour_{width}x{height}"), picture(&state));
         let state = touring(scenario::done, width, height, "down");
         insta::assert_snapshot!(format!("tour_done_{width}x{height}"), picture(&state));
@@ -44,11 +44,11 @@ fn the_tour_follows_what_is_done() {
 #[test]
 fn one_key_puts_the_tour_away_and_takes_it_out_again() {
     let mut state = touring(scenario::night, 80, 24, "right");
-    let shown = |state: &State| lines_of(state).join("\n").contains("read what the failing service wrote");
+    let shown = |state: &State| lines_of(state).join("\n").contains("read the failing service's log");
     for after in [false, true] {
         press(&mut state, "F");
         assert_eq!(shown(&state), after);
-        assert_eq!(lines_of(&state).join("\n").contains("F shows it again"), !after);
+        assert_eq!(lines_of(&state).join("\n").contains("press F to show it again"), !after);
     }
     let mut other = scenario::night(80, 24);
     press(&mut other, "F");

@@ -39,7 +39,7 @@ fn a_paste_that_is_too_long_is_refused_as_a_whole() {
     let before = text(&state).editor.text();
     send(&mut state, Msg::Paste("word\n".repeat(100_000)));
     assert_eq!(text(&state).editor.text(), before);
-    assert_eq!(state.model.notice.as_ref().unwrap().text, "not inserted: pins can have at most 400 kB");
+    assert_eq!(state.model.notice.as_ref().unwrap().text, "not inserted: the pins are limited to 400 kB");
     press(&mut state, "esc esc /");
     send(&mut state, Msg::Paste("x".repeat(50_000)));
     assert_eq!(state.fleet.filter.typed(), "");

@@ -182,8 +182,9 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     learned(&mut state, FactUpdate::Image(QUEUE.into(), Fact::Failed { why: LookupError::NoCredentials, at: NOW }));
     let shown = text(&state);
     // Neither the cause nor the hint is cut.
-    assert!(shown.contains("docker.io requires a login, and pinnace has none"), "{shown}");
-    assert!(shown.contains("has to log in: `L` ") && shown.contains("L log in"), "{shown}");
+    let unwrapped = shown.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(unwrapped.contains("docker.io requires a login, and pinnace has no credentials for it"), "{shown}");
+    assert!(unwrapped.contains("log in as the user that runs pinnace: `L` ") && shown.contains("L log in"), "{shown}");
     insta::assert_snapshot!("image_failed_80x24", picture(&state));
     press(&mut state, "esc");
     state.model.now = Time(NOW.0 + 6000);
@@ -211,7 +212,10 @@ fn the_contract_of_the_pins_is_judged() {
     let mut state = with_contract(120, 40, "service");
     answer(&mut state);
     let shown = text(&state);
-    assert!(shown.contains("CONTRACT SERVICE") && shown.contains("the tag `4.1-management` may move"), "{shown}");
+    assert!(
+        shown.contains("CONTRACT SERVICE") && shown.contains("the tag `4.1-management` may get a new digest"),
+        "{shown}"
+    );
     assert!(shown.contains("the label org.opencontainers.image.source is missing"), "{shown}");
     let missing = with_contract(120, 40, "nobody");
     let shown = text(&missing);
@@ -261,7 +265,7 @@ fn files_are_read_only_when_asked_for() {
 
     tell(&mut state, ImageFilesState::Failed(LookupError::Other("its layer ends too early".into())));
     press(&mut state, "G");
-    assert!(text(&state).contains("could not read its files: its layer ends too early"), "{}", text(&state));
+    assert!(text(&state).contains("could not read the image's files: its layer ends too early"), "{}", text(&state));
     assert!(press(&mut state, "f").iter().any(|effect| matches!(effect, Effect::ReadFiles { .. })), "again");
     let many: Vec<String> = (0..100).map(|nth| format!("/usr/lib/x{nth:03}.so")).collect();
     let mut all: Vec<(&str, FileKind)> = many.iter().map(|path| (path.as_str(), FileKind::File)).collect();

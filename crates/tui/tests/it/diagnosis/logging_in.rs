@@ -81,10 +81,10 @@ fn the_form_is_filled_and_taken() {
     press(&mut state, "L");
     assert_eq!(press(&mut state, "enter enter").last(), None, "not without a user and a password");
     assert_eq!(form(&state).2, LoginField::User);
-    assert!(lines_of(&state).join("\n").contains("the user is missing"));
+    assert!(lines_of(&state).join("\n").contains("enter a user name"));
     type_text(&mut state, "opsx");
     press(&mut state, "backspace tab");
-    assert!(!lines_of(&state).join("\n").contains("is missing"), "what was wrong is gone once it is mended");
+    assert!(!lines_of(&state).join("\n").contains("enter a "), "what was wrong is gone once it is mended");
     type_text(&mut state, SECRET);
     press(&mut state, "up up tab tab tab");
     assert_eq!(form(&state).2, LoginField::Password, "the lines have an end");
@@ -118,7 +118,7 @@ fn what_was_refused_is_asked_for_again() {
     assert_eq!(facts.image("reg.example.com:5000/shop/api:8"), &Fact::Unknown, "it may only have been hidden");
     assert!(facts.image("ghcr.io/x/y:1").failed().is_some(), "another registry's answer stands");
     let told = state.model.notice.clone().unwrap();
-    assert_eq!(told.text, "reg.example.com:5000 is used as ops until this console ends");
+    assert_eq!(told.text, "logged in to reg.example.com:5000 as ops until you quit");
     assert_eq!(facts.refused().collect::<Vec<_>>(), ["ghcr.io/x/y:1"]);
 
     let mut state = denied(120, 40);

@@ -142,7 +142,7 @@ fn a_log_pauses_and_follows() {
 fn a_search_moves_between_its_matches_and_a_filter_hides_the_rest() {
     let mut state = night();
     press(&mut state, "l n");
-    assert_eq!(state.model.notice.clone().unwrap().text, "next match: no text is searched for");
+    assert_eq!(state.model.notice.clone().unwrap().text, "next match: there is no active search");
     fixture::log(&mut state, "");
     press(&mut state, "/ f a t a l enter");
     line_with(&state, "fatal: 15 of 15");
@@ -150,13 +150,13 @@ fn a_search_moves_between_its_matches_and_a_filter_hides_the_rest() {
     line_with(&state, "fatal: 13 of 15");
     press(&mut state, "n n n");
     line_with(&state, "fatal: 1 of 15");
-    assert_eq!(state.model.notice.clone().unwrap().text, "continued at the first match");
+    assert_eq!(state.model.notice.clone().unwrap().text, "search wrapped to the first match");
     press(&mut state, "N");
     line_with(&state, "fatal: 15 of 15");
     press(&mut state, "& c h e c k enter");
     line_with(&state, "15 of 45 lines · only: check");
     press(&mut state, "& x enter");
-    line_with(&state, " none of 45 lines matches; esc shows all");
+    line_with(&state, " none of 45 lines matches; press esc to clear the filter");
     press(&mut state, "esc");
     line_with(&state, " · 45 lines");
     press(&mut state, "G / f a");

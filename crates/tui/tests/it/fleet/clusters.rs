@@ -231,7 +231,7 @@ fn a_cluster_that_does_not_answer_keeps_its_rows_as_old() {
     see(&mut state, "prod", Time(NOW.0 + 180_000), vec![Observation::Link(lost)]);
     let lines = lines_of(&state);
     let line = |text: &str| lines.iter().find(|line| line.contains(text)).unwrap();
-    assert!(line("prod cluster").contains("no answer for 3m, so this is old · connection refused"), "{lines:#?}");
+    assert!(line("prod cluster").contains("no answer for 3m; showing old data · connection refused"), "{lines:#?}");
     assert!(line("? shop_web").contains(" ok "), "{lines:#?}");
     assert!(line("cam_sync").contains(" failing ") || line("cam_sync").contains("pending"), "{lines:#?}");
 }
@@ -242,7 +242,7 @@ fn a_context_in_the_list_is_connected_by_enter_and_not_by_the_cursor() {
     let connects = |effects: Vec<Effect>| effects.iter().filter(|one| matches!(one, Effect::Connect { .. })).count();
     assert_eq!(connects(press(&mut state, "end")), 0);
     assert_eq!((name(&state), &state.model.world().link), ("laptop", &ConnectionState::Closed));
-    assert!(lines_of(&state).iter().any(|line| line.contains("not connected; enter connects")));
+    assert!(lines_of(&state).iter().any(|line| line.contains("not connected; press enter to connect")));
     assert_eq!(connects(press(&mut state, "enter")), 1);
 }
 

@@ -59,7 +59,7 @@ fn a_service_shows_the_names_in_its_spec_and_asks_for_those_of_its_networks() {
         _ => false,
     };
     assert!(effects.any(asked));
-    assert!(text(&state).contains("reading its name …"), "{}", text(&state));
+    assert!(text(&state).contains("loading …"), "{}", text(&state));
     let network = |id: &str, name: Option<&str>| Observation::Network { id: id.into(), name: name.map(str::to_owned) };
     let seen = vec![network("net1", Some("shop_default")), network("net2", None)];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
@@ -149,7 +149,7 @@ fn one_key_hides_the_pane_and_shows_it_again() {
 fn a_terminal_below_the_least_size_says_so() {
     for (width, height, fits) in [(60, 16, true), (59, 16, false), (60, 15, false)] {
         let text = text(&night(width, height));
-        assert_eq!(!text.contains("pinnace needs 60x16"), fits, "{width}x{height}: {text}");
+        assert_eq!(!text.contains("pinnace needs a terminal of 60x16"), fits, "{width}x{height}: {text}");
     }
 }
 
@@ -240,7 +240,7 @@ fn a_bad_deploy_comes_before_the_node_that_is_down_as_well() {
     let mut state = console(120, 40, fixture::seen(vec![web], six_nodes(), Vec::new()));
     let text = text(&state);
     assert!(text.contains("crash-loop") && !text.contains("node-down"), "{text}");
-    assert!(!text.contains("works on") && !text.contains("the node mgr-1"), "{text}");
+    assert!(!text.contains("works on") && !text.contains("work on") && !text.contains("the node mgr-1"), "{text}");
     let problem = text.lines().find(|line| line.contains("exit 1")).unwrap();
     assert!(problem.contains("wrk-2 is down"), "{text}");
     press(&mut state, "enter");

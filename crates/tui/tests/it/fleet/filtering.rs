@@ -134,7 +134,7 @@ fn what_is_in_images_is_asked_for_and_said_to_be_unknown_until_then() {
     assert!(effects.iter().any(asks), "{effects:?}");
     press(&mut state, "enter");
     let heading = lines_of(&state)[1].clone();
-    assert!(heading.contains("/ base:debian:12") && heading.contains(" of them not known"), "{heading}");
+    assert!(heading.contains("/ base:debian:12") && heading.contains(" of them uncertain"), "{heading}");
 }
 
 #[test]

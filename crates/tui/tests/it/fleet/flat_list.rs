@@ -217,7 +217,7 @@ fn a_cluster_that_does_not_answer_comes_first_and_its_rows_are_said_to_be_old() 
     let lines = lines_of(&state);
     let place =
         |text: &str| lines.iter().position(|line| line.contains(text)).unwrap_or_else(|| panic!("{text} {lines:#?}"));
-    assert!(place("staging cluster  no answer for 3m, so this is old · connection refused") < place("storefront n1"));
+    assert!(place("staging cluster  no answer for 3m; showing old data · connection refused") < place("storefront n1"));
     assert!(
         lines[place("? mail")].contains(" failing ") && lines[place("mail") + 1].contains("last known · "),
         "{lines:#?}"

@@ -99,7 +99,7 @@ fn an_action_on_a_marked_service_that_was_deleted_is_for_no_other_service() {
         press(&mut state, key);
         let said = state.model.notice.take().unwrap();
         assert!(state.screens.is_empty() && state.modal.is_none(), "{key}");
-        assert!(said.text.contains("what you marked no longer exists"), "{key}: {}", said.text);
+        assert!(said.text.contains("the marked rows no longer exist"), "{key}: {}", said.text);
         assert_eq!(said.hint, "press esc to clear the marks", "{key}");
     }
     press(&mut state, "esc d");
@@ -114,7 +114,7 @@ fn an_action_on_a_marked_node_that_was_removed_is_for_no_other_node() {
     assert!(lines_of(&state).join("\n").contains("1 removed"), "{:?}", lines_of(&state));
     press(&mut state, "o");
     assert!(
-        state.modal.is_none() && state.model.notice.take().unwrap().text.contains("what you marked no longer exists")
+        state.modal.is_none() && state.model.notice.take().unwrap().text.contains("the marked rows no longer exist")
     );
 }
 
@@ -191,12 +191,12 @@ fn marked_services_without_a_way_back_are_named_before_a_plan_opens() {
     }
     press(&mut state, "R");
     let said = state.model.notice.take().unwrap().text;
-    assert_eq!(said, "nothing to roll back: no earlier image is known to have run well in mail, queue");
+    assert_eq!(said, "nothing to roll back: no earlier working image is known for mail, queue");
     assert!(state.screens.is_empty());
     mark(&mut state, &["shop"]);
     press(&mut state, "R");
     let said = state.model.notice.take().unwrap().text;
-    assert_eq!(said, "2 services left out: no earlier image is known to have run well in mail, queue");
+    assert_eq!(said, "2 services left out: no earlier working image is known for mail, queue");
     let [Goal::Back { scope, .. }] = &goals(&state)[..] else { panic!("{:?}", goals(&state)) };
     assert_eq!(*scope, Scope::Service("shop".into()));
 }
@@ -206,7 +206,7 @@ fn too_many_groups_are_refused() {
     let services = (0..51).map(|at| One::new(&format!("one{at}"), "r.io/a:1", 1).up("mgr-1", 60)).collect();
     let mut state = console(120, 40, seen(services, six_nodes(), Vec::new()));
     press(&mut state, "* d");
-    assert!(state.model.notice.take().unwrap().text.contains("of 51 groups"), "{:?}", lines_of(&state));
+    assert!(state.model.notice.take().unwrap().text.contains("span 51 groups"), "{:?}", lines_of(&state));
     mark(&mut state, &["one7"]);
     press(&mut state, "d");
     assert_eq!(goals(&state).len(), 50);
@@ -224,7 +224,7 @@ fn one_tag_is_pinned_for_services_of_different_repositories() {
         assert!(effects.iter().any(is_asked), "{repository}: {effects:?}");
     }
     tags(&mut state, &api, "2.8.1 3.0.0 3.1.0");
-    assert!(lines_of(&state).join("\n").contains("asking for the tags of"), "{:?}", lines_of(&state));
+    assert!(lines_of(&state).join("\n").contains("loading the tags of"), "{:?}", lines_of(&state));
     tags(&mut state, &web, "1.31.0");
     assert!(lines_of(&state).join("\n").contains("0 tags in all 2 repositories"), "{:?}", lines_of(&state));
     tags(&mut state, &web, "1.31.0 3.0.0 3.2.0");

@@ -136,7 +136,7 @@ fn a_failure_or_a_silent_cluster_keeps_the_next_ones_as_they_are() {
     let mut state = planned(120, 40);
     let first = applied(&press(&mut state, "w a")).unwrap();
     assert_eq!(applied(&carried_out(&mut state, first, ChangeState::Failed)), None);
-    assert_eq!(said(&state), "not applied to shop in edge, shop in lab: the change of shop in prod ended: failed");
+    assert_eq!(said(&state), "not applied to shop in edge, shop in lab: the change to shop in prod ended: failed");
     press(&mut state, "esc");
     assert!(lines_of(&state)[1].contains("2 marked"), "{}", lines_of(&state)[1]);
 
@@ -144,19 +144,19 @@ fn a_failure_or_a_silent_cluster_keeps_the_next_ones_as_they_are() {
     let first = applied(&press(&mut state, "w a")).unwrap();
     lose(&mut state, "edge");
     assert_eq!(applied(&carried_out(&mut state, first, ChangeState::Done)), None);
-    assert_eq!(said(&state), "not applied to shop in edge, shop in lab: cluster edge does not answer");
+    assert_eq!(said(&state), "not applied to shop in edge, shop in lab: cluster edge is not responding");
     press(&mut state, "down");
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("Not applied to shop in edge, shop in lab: cluster edge does not answer."), "{text}");
+    assert!(text.contains("Not applied to shop in edge, shop in lab: cluster edge is not responding."), "{text}");
 }
 
 #[test]
 fn a_cluster_that_does_not_answer_is_named_before_anything_is_applied() {
     let mut state = planned(120, 40);
     lose(&mut state, "lab");
-    assert!(lines_of(&state).join("\n").contains("Cluster lab does not answer; nothing can be applied now."));
+    assert!(lines_of(&state).join("\n").contains("Cluster lab is not responding; nothing can be applied now."));
     assert_eq!(applied(&press(&mut state, "w a")), None);
-    assert_eq!(said(&state), "apply: shop in lab: cluster lab does not answer");
+    assert_eq!(said(&state), "apply: shop in lab: cluster lab is not responding");
 }
 
 #[test]

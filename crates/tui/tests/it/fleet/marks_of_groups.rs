@@ -80,7 +80,7 @@ fn a_failure_leaves_the_other_groups_and_their_marks() {
         let effects = ended(&mut state, "one", outcome);
         assert_eq!(applied(&effects), None, "{outcome:?}");
         let said = state.model.notice.as_ref().unwrap();
-        assert!(said.text.starts_with("not applied to svc00, svc01: the change of shop ended"), "{said:?}");
+        assert!(said.text.starts_with("not applied to svc00, svc01: the change to shop ended"), "{said:?}");
         assert_eq!(state.fleet.list.marks.services, ["svc00_api-id".into(), "svc01_api-id".into()].into());
     }
 }
@@ -110,7 +110,7 @@ fn a_group_that_another_client_edited_meanwhile_is_not_changed() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     assert_eq!(applied(&ended(&mut state, "one", ChangeState::Done)), None);
     let said = &state.model.notice.as_ref().unwrap().text;
-    assert!(said.starts_with("not applied to svc00, svc01: stale"), "{said}");
+    assert!(said.starts_with("not applied to svc00, svc01: the plan is stale"), "{said}");
 }
 
 #[test]

@@ -27,7 +27,7 @@ fn a_key_for_a_service_that_was_just_removed_changes_no_other() {
         press(&mut state, key);
         assert!(state.screens.is_empty() && state.modal.is_none(), "{key}");
         let said = state.model.notice.take().unwrap();
-        assert!(said.text.contains("shop_web is not listed any more"), "{key}: {}", said.text);
+        assert!(said.text.contains("shop_web is no longer listed"), "{key}: {}", said.text);
         assert!(said.hint.contains("press the key again"), "{key}: {}", said.hint);
     }
 }

@@ -97,16 +97,18 @@ fn a_node_says_who_drained_it_and_whether_it_can_be_stopped() {
         effects.iter().any(|effect| matches!(effect, Effect::Poll { node: Some(id), .. } if *id == "wrk-3-id"));
     assert!(polled, "all tasks of the node are read: {effects:?}");
     let text = |state: &State| lines_of(state).join("\n");
-    assert!(text(&state).contains("reading its tasks"), "{}", text(&state));
+    assert!(text(&state).contains("reading the node's tasks"), "{}", text(&state));
     let one = One::new("nightly", "r.io/backup:1", 1).up("wrk-3", 9000);
     let stopping = Task { desired: TaskState::Shutdown, ..one.tasks[0].clone() };
     observe(&mut state, drained_by_ann(vec![stopping]));
     let shown = text(&state);
-    for part in ["drained 2h ago by ann: replace disk", "not yet: tasks are still stopping", "press o to activate it"] {
+    for part in
+        ["drained 2h ago by ann: replace disk", "not yet: tasks are still stopping", "press o to activate the node"]
+    {
         assert!(shown.contains(part), "{part}: {shown}");
     }
     observe(&mut state, drained_by_ann(Vec::new()));
-    assert!(text(&state).contains("its machine can be stopped"), "{}", text(&state));
+    assert!(text(&state).contains("safe: no swarm tasks are left"), "{}", text(&state));
     press(&mut state, "o down down");
     press(&mut state, "esc esc");
     assert!(text(&state).contains("drained 2h · ann") || text(&state).contains("drained 2h"), "{}", text(&state));
@@ -137,11 +139,11 @@ fn the_keys_of_a_node() {
     assert_ne!(first.name, second.name, "the task under the cursor");
     assert!(matches!(opened("o").modal, Some(Dialog::NodeActions(..))));
     let mut state = opened("R");
-    assert!(state.model.notice.take().unwrap().text.contains("no change of nodes"), "nothing to undo yet");
+    assert!(state.model.notice.take().unwrap().text.contains("no node change to undo"), "nothing to undo yet");
     observe(&mut state, drained_by_ann(Vec::new()));
     press(&mut state, "R");
     let said = state.model.notice.take().unwrap().text;
-    assert!(said.contains("of another one: drain wrk-3"), "a key on wrk-1 does not change wrk-3: {said}");
+    assert!(said.contains("for a different node: drain wrk-3"), "a key on wrk-1 does not change wrk-3: {said}");
     let mut state = on_node(120, 40, "wrk-3");
     observe(&mut state, drained_by_ann(Vec::new()));
     press(&mut state, "enter R");
@@ -200,7 +202,7 @@ fn no_key_takes_back_a_removal() {
     observe(&mut state, seen);
     press(&mut state, "R");
     assert!(state.screens.is_empty());
-    assert!(state.model.notice.take().unwrap().text.contains("a removed node does not come back"));
+    assert!(state.model.notice.take().unwrap().text.contains("a node removal cannot be undone"));
 }
 
 #[test]
@@ -214,7 +216,7 @@ fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
     observe(&mut state, unbegun);
     press(&mut state, "R");
     assert!(state.screens.is_empty(), "the key would activate wrk-3");
-    assert!(state.model.notice.take().unwrap().text.contains("of another one: drain wrk-3"));
+    assert!(state.model.notice.take().unwrap().text.contains("for a different node: drain wrk-3"));
 }
 
 #[test]

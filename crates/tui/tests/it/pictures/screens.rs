@@ -325,11 +325,11 @@ fn a_registry_that_is_slow_is_named_with_the_time_it_takes() {
     let seen = fixture::seen(fixture::bad_night(9), fixture::six_nodes(), Vec::new());
     let mut state = console(120, 40, seen);
     scenario::pass(&mut state, 100);
-    assert!(!lines(&draw(&state))[0].contains("asking"), "{}", lines(&draw(&state))[0]);
+    assert!(!lines(&draw(&state))[0].contains("waiting for"), "{}", lines(&draw(&state))[0]);
     scenario::pass(&mut state, 4000);
-    assert!(lines(&draw(&state))[0].contains("asking ghcr.io 4 s"), "{}", lines(&draw(&state))[0]);
+    assert!(lines(&draw(&state))[0].contains("waiting for ghcr.io 4 s"), "{}", lines(&draw(&state))[0]);
     fixture::not_found(&mut state, "ghcr.io/pgedge/pgedge-postgres:my-custom-image");
-    assert!(!lines(&draw(&state))[0].contains("asking"), "{}", lines(&draw(&state))[0]);
+    assert!(!lines(&draw(&state))[0].contains("waiting for"), "{}", lines(&draw(&state))[0]);
 }
 
 /// Returns the lines of the table, from its headings on, without the lists beside it and the pane below.

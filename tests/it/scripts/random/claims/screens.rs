@@ -147,7 +147,9 @@ async fn footer(stage: &mut Stage<'_>, desk: &mut Desk, service: &str) {
     desk.idle(2).await;
     let plan = desk.text();
     if !plan.contains("not known to have run")
-        && !plan.contains(&format!("not known whether {} worked", tag.trim_start_matches("app:").trim_end_matches('?')))
+        && !plan.contains("not known to have worked")
+        && !plan
+            .contains(&format!("no record of whether {} worked", tag.trim_start_matches("app:").trim_end_matches('?')))
     {
         report(stage, &plan, vec![format!("{service}: the plan does not say that {tag} is unproven")]);
     }

@@ -54,13 +54,13 @@ async fn status(stage: &mut Stage<'_>, operator: &Operator) {
 /// Returns whether a reason is one of pinnace's own, about a task on its way.
 pub(super) fn is_ours(reason: &str) -> bool {
     [
-        "the node pulls",
-        "the container starts",
+        "the node is pulling",
+        "the container is starting",
         "assigned to a node",
         "not scheduled yet",
         "runs on no node",
-        "the rollout has",
-        "ended with exit code 0, and is not",
+        "the update has",
+        "exited with code 0, and is not",
     ]
     .iter()
     .any(|begins| reason.starts_with(begins))
