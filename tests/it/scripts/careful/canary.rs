@@ -6,7 +6,7 @@ pub(super) async fn held(policy: &str) -> (Swarm, [Value; 2]) {
     let swarm = shop(policy);
     let before = policies(&swarm).await;
     let said = apply(&swarm.at("node-1"), "2", &["--canary", "1"]).await.exit(5);
-    for text in ["canary: 1 of 6 tasks first", "log lines/min", "canary's log: line ", "Held: the canary runs"] {
+    for text in ["canary: 1 of 6 tasks first", "log lines/min", "canary's log: line ", "Held: the canary is running"] {
         says(&said, text);
     }
     (swarm, before)
@@ -23,7 +23,7 @@ pub(super) async fn state(swarm: &Swarm) -> (Option<i32>, Value) {
 async fn a_hold_is_released_or_taken_back_from_any_manager() {
     for policy in POLICIES {
         let (swarm, before) = held(policy).await;
-        assert_eq!(state(&swarm).await, (Some(0), json!(["held", "held, 1 of 6 new"])));
+        assert_eq!(state(&swarm).await, (Some(0), json!(["held", "held, 1 of 6 tasks updated"])));
         let (canary, operator) = (running(&swarm, "2").await, swarm.at("node-2"));
         says(&resume(&operator, "shop", &[]).await.exit(3), "tasks running             1             5");
         says(&resume(&operator, "shop", &["--keep"]).await.exit(5), "held");
@@ -45,8 +45,8 @@ async fn a_hold_needs_attention_after_an_hour_and_counts_what_an_election_moved(
     let (swarm, before) = held(POLICIES[2]).await;
     fault(&swarm, Fault::Elect { node: "node-2".into() });
     pass(3600).await;
-    assert_eq!(state(&swarm).await, (Some(1), json!(["held", "held, 2 of 6 new"])));
-    says(&resume(&swarm.at("node-3"), "shop", &["--continue"]).await.exit(0), "2 tasks are new, not 1");
+    assert_eq!(state(&swarm).await, (Some(1), json!(["held", "held, 2 of 6 tasks updated"])));
+    says(&resume(&swarm.at("node-3"), "shop", &["--continue"]).await.exit(0), "2 tasks were updated instead of 1");
     assert_eq!(policies(&swarm).await, before);
 }
 
@@ -92,7 +92,7 @@ async fn another_deploy_supersedes_a_hold() {
                 says(&offered, "is superseded");
                 assert_eq!(offered.out.contains("stall"), keeps_policy, "{offered:?}");
                 let order = if way == "resume" { "--keep" } else { "--continue" };
-                says(&resume(&operator, "shop", &[order]).await.exit(1), "during the hold, which ended it");
+                says(&resume(&operator, "shop", &[order]).await.exit(1), "and ended the canary hold");
             } else {
                 says(&operator.run(&["redeploy", "shop_api", "--ack"]).await.exit(0), "which another tool superseded");
             }
@@ -122,8 +122,10 @@ async fn a_hold_does_not_stand_in_the_way_of_a_rollback() {
 #[tokio::test(start_paused = true)]
 async fn a_canary_is_refused_with_the_reason() {
     let volume = "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data']\n";
-    for (more, count, why) in [("", "6", "it replaces 6 tasks, so none would wait"), (volume, "1", "it is a database")]
-    {
+    for (more, count, why) in [
+        ("", "6", "the update replaces only 6 tasks, so a canary would be the whole update"),
+        (volume, "1", "two versions of a database must not run side by side"),
+    ] {
         let operator = shop(more).at("node-1");
         let said = apply(&operator, "2", &["--canary", count]).await.exit(1);
         says(&said, &format!("error no-canary: shop_web: {why}"));

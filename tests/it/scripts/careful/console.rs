@@ -37,7 +37,7 @@ async fn the_footer_leads_to_the_canary_and_out_of_it() {
             assert!(desk.text().contains(answer), "{}", desk.text());
         }
         let mut other = Desk::open(&swarm.at("node-2"), (80, 24));
-        other.wait("the row", 30, |text| text.contains("held, 1 of 6 new")).await;
+        other.wait("the row", 30, |text| text.contains("held, 1 of 6 tasks updated")).await;
         desk.press(key);
         desk.wait("the end", 200, |text| text.contains(end)).await;
         assert_eq!(running(&swarm, "1").await.iter().filter(|task| before.contains(task)).count(), kept);
@@ -58,13 +58,13 @@ async fn a_console_compares_the_tasks_of_a_hold_that_a_verb_left() {
     let swarm = shop("");
     apply(&swarm.at("node-2"), "2", &["--canary", "1"]).await.exit(5);
     let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
-    desk.wait("the row", 30, |text| text.contains("held, 1 of 6 new") && !text.contains("pending")).await;
+    desk.wait("the row", 30, |text| text.contains("held, 1 of 6 tasks updated") && !text.contains("pending")).await;
     desk.press("/");
     desk.type_in("web");
     desk.press("enter G R");
     desk.wait("the comparison", 30, |text| text.contains("tasks running             1             5")).await;
     meddle(&swarm, "shop_web", |spec| spec["Labels"]["edited"] = json!("yes"));
-    desk.wait("the spread", 120, |text| text.contains("2 tasks are new, not 1")).await;
+    desk.wait("the spread", 120, |text| text.contains("2 tasks were updated instead of 1")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -92,18 +92,19 @@ async fn no_key_pretends_to_be_a_brake() {
     let mut desk = plan(&swarm, "api").await;
     desk.press("f");
     assert!(
-        desk.text().contains("no canary: it replaces 1 task") && !desk.lines()[23].contains("canary first"),
+        desk.text().contains("no canary: the update replaces only 1 task")
+            && !desk.lines()[23].contains("canary first"),
         "{}",
         desk.text()
     );
 
     let mut desk = plan(&swarm, "web").await;
     desk.press("a");
-    desk.wait("the rollout", 30, |text| text.contains("tasks run as planned")).await;
+    desk.wait("the rollout", 30, |text| text.contains("tasks ready")).await;
     assert!(!desk.lines()[23].contains("x stop"), "{}", desk.text());
     desk.press("x");
     assert!(
-        desk.text().contains("The engine cannot stop within web") && desk.text().contains("R rolls"),
+        desk.text().contains("Docker cannot stop partway through web") && desk.text().contains("R to roll back now"),
         "{}",
         desk.text()
     );

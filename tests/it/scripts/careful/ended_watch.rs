@@ -10,7 +10,7 @@ async fn second_fix(operator: &Operator, service: &str) -> Desk {
     let mut desk = Desk::configured(&operator.given, (120, 40), &settings);
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("/ w e b enter end d");
-    desk.wait("the first plan", 10, |text| text.contains("Redeploy shop_web") && text.contains("preview")).await;
+    desk.wait("the first plan", 10, |text| text.contains("Restart shop_web") && text.contains("preview")).await;
     desk.press("a");
     desk.idle(3).await;
     desk.press("esc esc /");
@@ -50,7 +50,7 @@ async fn from_the_watch_on_the_plan_always_has_one_way_to_go_on() {
     for _ in 0..120 {
         let text = desk.text();
         without_key += usize::from(!text.contains(OFFER) && !text.contains("a apply"));
-        assert!(without_key <= 1 && !text.contains("Wait for it"), "{text}");
+        assert!(without_key <= 1 && !text.contains("Wait for that change"), "{text}");
         desk.idle(1).await;
     }
     assert!(!desk.text().contains(OFFER), "{}", desk.text());
@@ -63,7 +63,7 @@ async fn the_change_says_how_long_it_watched_and_no_plan_follows_out_of_sight() 
     desk.wait("the key", 90, |text| text.contains(OFFER)).await;
     desk.idle(8).await;
     desk.press("E h");
-    desk.wait("the end", 3, |text| text.contains("stayed up for 8 s") && text.contains("ended early")).await;
+    desk.wait("the end", 3, |text| text.contains("stayed up for 8 s") && text.contains("stopped watching early")).await;
     desk.press("esc");
     desk.wait("the free plan", 10, |text| text.contains("a apply")).await;
     assert_eq!(changes(&operator).await.as_array().unwrap().len(), 1);

@@ -37,12 +37,18 @@ async fn a_deploy_that_runs_keeps_no_hold_to_go_back_to() {
 async fn one_key_ends_a_delay_that_came_back() {
     let (swarm, own) = superseded(0).await;
     let tasks = running(&swarm, "2").await;
-    says(&swarm.at("node-3").run(&["status"]).await.exit(1), "`pinnace rollback shop_web` ends the leftover hold");
+    says(
+        &swarm.at("node-3").run(&["status"]).await.exit(1),
+        "`pinnace rollback shop_web` removes the update delay that a canary left",
+    );
     let mut desk = Desk::open(&swarm.at("node-3"), (80, 24));
     desk_at(&mut desk, "shop_web").await;
-    desk.wait("the key", 30, |text| text.contains("R roll back the hold") && text.contains("endless delay")).await;
+    desk.wait("the key", 30, |text| {
+        text.contains("R roll back the leftover delay") && text.contains("endless update delay")
+    })
+    .await;
     desk.press("R");
-    desk.wait("the plan", 30, |text| text.contains("End the leftover hold") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("End the leftover canary") && text.contains("a apply")).await;
     desk.press("a");
     desk.wait("the end", 60, |text| text.contains("Done.")).await;
     assert_eq!((running(&swarm, "2").await, &policies(&swarm).await[0], state(&swarm).await.0), (tasks, &own, Some(0)));
@@ -72,7 +78,7 @@ async fn a_canary_that_a_failed_deploy_spread_needs_attention_and_goes_back() {
     let (swarm, before) = held(POLICIES[2]).await;
     deploy(&swarm, "no-layer", Some(&before[0]));
     pass(120).await;
-    assert_eq!(state(&swarm).await, (Some(1), json!(["held", "held, 6 of 6 new"])));
+    assert_eq!(state(&swarm).await, (Some(1), json!(["held", "held, 6 of 6 tasks updated"])));
     swarm.at("node-2").run(&["rollback", "shop"]).await.exit(0);
     pass(60).await;
     assert_eq!((running(&swarm, "1").await.len(), policies(&swarm).await), (6, before));

@@ -14,7 +14,7 @@ async fn with_a_probe_one_task_goes_first_and_no_key_is_needed() {
         let (before, others) = (policies(&swarm).await, running(&swarm, "1").await);
         says(
             &apply(&swarm.at("node-1"), bad, &[options, &["--stuck", "20"]].concat()).await.exit(1),
-            &format!("of a new task: {why}"),
+            &format!("on a new task: {why}"),
         );
         let now = running(&swarm, "1").await;
         assert_eq!((now.len(), others.iter().filter(|task| now.contains(task)).count()), (6, 5));
@@ -48,13 +48,13 @@ async fn a_probe_that_decides_nothing_holds() {
     // The old tasks fail it in the same way.
     let swarm = shop(&format!("{NETWORK}spec.TaskTemplate.ContainerSpec.Env = ['SIM_BEHAVIOUR=answers:404']\n"));
     says(&apply(&swarm.at("node-1"), "2", &PROBE).await.exit(5), "the old tasks fail it too (status 404)");
-    says(&resume(&swarm.at("node-2"), "shop", &["--continue"]).await.exit(0), "the probe decided nothing");
+    says(&resume(&swarm.at("node-2"), "shop", &["--continue"]).await.exit(0), "probe inconclusive");
 
     // The default image is at no registry here.
     let swarm = shop(NETWORK);
     let said =
         swarm.at("node-1").run(&["apply", "shop", &format!("--pin=web={HUB}/app:2"), PROBE[0], PROBE[1]]).await.exit(5);
-    says(&said, "the probe cannot run: its job does not run with `probe_image` busybox");
+    says(&said, "the probe cannot run: the helper service does not work with `probe_image` busybox");
     assert_eq!((running(&swarm, "2").await.len(), jobs(&swarm).await), (1, 0));
 }
 

@@ -13,9 +13,11 @@ async fn each_node_pulls_before_the_first_update() {
     let swarm = shop("");
     let operator = swarm.at("node-1");
     let said = apply(&operator, "2", &["--pull-first", "--verbose", &format!("--pin=api={HUB}/app:2")]).await.exit(0);
-    for text in
-        ["pull on 3 nodes before any task stops", "pulling on node-1, node-2, node-3", "pulled first on 3 nodes"]
-    {
+    for text in [
+        "images are pulled on 3 nodes before any task stops",
+        "pulling on node-1, node-2, node-3",
+        "pulled in advance on 3 nodes",
+    ] {
         says(&said, text);
     }
     let order: Vec<bool> =
@@ -39,10 +41,13 @@ async fn an_image_that_cannot_be_pulled_stops_no_task() {
 async fn a_database_goes_on_where_no_job_can_be_made_and_a_rollback_never_pulls() {
     let swarm = shop(DATABASE);
     let filtered = swarm.filtered("node-1", |call| is_job(call).then_some((403, "forbidden")));
-    says(&apply(&filtered, "2", &["--pull-first"]).await.exit(1), "no job can pull");
-    says(&apply(&filtered, "2", &[]).await.exit(0), "the image is not pulled first");
+    says(&apply(&filtered, "2", &["--pull-first"]).await.exit(1), "cannot start a helper service to pull the image");
+    says(&apply(&filtered, "2", &[]).await.exit(0), "the image was not pulled in advance");
     let operator = swarm.at("node-1");
-    says(&operator.run(&["rollback", "shop_web", "--pull-first", "--ack"]).await.exit(0), "a rollback never waits");
+    says(
+        &operator.run(&["rollback", "shop_web", "--pull-first", "--ack"]).await.exit(0),
+        "a rollback does not wait for a pull",
+    );
     apply(&operator, "2", &["--no-pull-first"]).await.exit(0);
     assert!(!operator.writes().iter().any(is_job));
 }

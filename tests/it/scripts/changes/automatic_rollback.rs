@@ -42,7 +42,11 @@ async fn images(swarm: &Swarm) -> Vec<String> {
 async fn a_repaired_service_stays_repaired() {
     let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
     let said = apply(&swarm.at("node-1"), &[]).await.exit(5);
-    assert!(said.out.contains("once it runs, it keeps the new image, even if a later service fails"), "{}", said.out);
+    assert!(
+        said.out.contains("once running, this service is not rolled back if a later service fails"),
+        "{}",
+        said.out
+    );
     let ended = "till_a: not rolled back, because the previous image was failing";
     assert!(said.out.contains(ended), "{}", said.out);
     assert!(said.err.contains("is partly applied") && !said.err.contains("pinnace rollback"), "{}", said.err);

@@ -38,10 +38,10 @@ async fn a_reversed_drain_is_named_whatever_the_clocks_say() {
         assert_eq!(first.run(&["node", "drain", "node-3", "node-2", "--ack", "--settle", "0"]).await.code, None);
         let drained = if swarm.availability("node-3").await == "drain" { "node-3" } else { "node-2" };
         let second = with_clock(swarm.at("node-1"), seconds);
-        assert!(!offer(&second, "swarm/nodes").await.contains("reversed"), "{seconds} s ahead");
+        assert!(!offer(&second, "swarm/nodes").await.contains("reverted"), "{seconds} s ahead");
         swarm.set_availability(drained, "active");
         let said = offer(&second, "swarm/nodes").await;
-        assert!(said.contains("is no longer at drain: its update was reversed"), "{seconds} s ahead: {said}");
+        assert!(said.contains("is no longer at drain: the update was reverted"), "{seconds} s ahead: {said}");
     }
 }
 
@@ -54,10 +54,10 @@ async fn a_reversed_update_is_named_whatever_the_clocks_say() {
         let first = with_clock(killed_before(&swarm, "dp"), -seconds);
         assert_eq!(first.run(&["apply", "shop", &pins[0], &pins[1], "--settle", "0"]).await.code, None);
         let second = with_clock(swarm.at("node-1"), seconds);
-        assert!(!offer(&second, "shop").await.contains("reversed"), "{seconds} s ahead");
+        assert!(!offer(&second, "shop").await.contains("reverted"), "{seconds} s ahead");
         meddle(&swarm, "shop_a", |spec| *spec = before);
         let said = offer(&second, "shop").await;
-        assert!(said.contains("again: its update was reversed"), "{seconds} s ahead: {said}");
+        assert!(said.contains("again: the update was reverted"), "{seconds} s ahead: {said}");
     }
 }
 

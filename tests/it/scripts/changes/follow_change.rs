@@ -31,7 +31,8 @@ async fn what_another_console_does_is_on_screen_and_taken_over_when_it_falls_sil
     mine.wait("whose it is", 10, |text| text.contains("In progress, owned by")).await;
     mine.wait("the unit in work", 10, |text| text.contains(" unknown") || text.contains("✖")).await;
     theirs.wait("the question", 60, |text| text.contains("K  keep")).await;
-    mine.wait("the question", 5, |text| text.contains("It waits for an answer there: postgres-n1-a failed")).await;
+    mine.wait("the question", 5, |text| text.contains("is waiting for its owner to answer: postgres-n1-a failed"))
+        .await;
 
     // The other console freezes: nothing from it reaches the swarm any more.
     first.wire.dead.store(true, Ordering::SeqCst);
@@ -97,7 +98,7 @@ async fn the_tasks_from_before_a_redeploy_do_not_count_as_new() {
     desk.press("enter d");
     desk.wait("the plan", 20, |text| text.contains("preview")).await;
     desk.press("w a");
-    desk.wait("the first task", 60, |text| text.contains("0 of 1 tasks run as planned;")).await;
+    desk.wait("the first task", 60, |text| text.contains("0 of 1 tasks ready;")).await;
     assert!(desk.text().contains("◐ restarting on") && !desk.text().contains("● restarting"), "{}", desk.text());
     desk.wait("the end", 120, |text| text.contains("Done.")).await;
 }

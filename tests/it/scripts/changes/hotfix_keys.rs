@@ -39,9 +39,11 @@ async fn each_edit_is_planned_applied_and_undone() {
             desk.press("enter");
         }
         desk.wait("the plan", 10, |text| text.contains(said) && text.contains("preview")).await;
-        for (key, answer) in
-            [("W", "cannot be saved"), ("S", "has no such choice"), ("Y", "as a docker command: whole")]
-        {
+        for (key, answer) in [
+            ("W", "cannot be saved"),
+            ("S", "not available for a hotfix or restore"),
+            ("Y", "as a docker command: whole"),
+        ] {
             desk.press(key);
             assert!(desk.text().contains(answer), "{}", desk.text());
         }
@@ -67,9 +69,9 @@ async fn bad_input_stays_in_its_line_and_a_cancelled_edit_opens_no_plan() {
     let mut desk = variables(&operator, "").await;
     for (keys, why) in [
         ("enter 5 1 2 enter", "is the unit missing?"),
-        ("esc j x", "that is not set"),
+        ("esc j x", "the selected setting is not set"),
         ("j enter enter", "type a value"),
-        ("esc a X enter", "is written as NAME=VALUE"),
+        ("esc a X enter", "environment variable as NAME=VALUE"),
         ("= 1 enter esc", "a add a variable"),
     ] {
         desk.press(keys);

@@ -121,7 +121,7 @@ async fn killed_half_way(swarm: &Swarm) -> String {
 #[tokio::test(start_paused = true)]
 async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
     for (image, says) in
-        [("app:1", "a has 1 again: its update was reversed"), ("app:slow", "another tool changed shop_a since")]
+        [("app:1", "a has 1 again: the update was reverted"), ("app:slow", "another tool has since changed shop_a")]
     {
         let swarm = Swarm::start();
         let change = killed_half_way(&swarm).await;
@@ -134,7 +134,7 @@ async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
         let wanted = json!(["superseded", "done"]);
         assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &wanted), "{resumed:#}");
         let why = resumed["failures"][0]["why"].as_str().unwrap();
-        assert!(why.starts_with("after its update, another tool set") && why.contains(image), "{why}");
+        assert!(why.starts_with("after the update, another tool set") && why.contains(image), "{why}");
         assert!(swarm.spec("shop_a").await.contains(image) && swarm.spec("shop_b").await.contains("app:2"));
     }
 }

@@ -64,7 +64,7 @@ async fn the_plan_names_what_comes_and_goes_and_the_change_waits_for_it() {
     assert_eq!(labels(&swarm).await, json!({ "disk": "yes", "gpu": "yes", "a.b/c~d": "1" }));
     assert_eq!(running(&swarm).await, "agent store train train web web");
     operator.run(&["status"]).await.exit(0);
-    says(&operator.run(&SWAP[..6]).await.exit(0), "it already has a.b/c~d=1, gpu=yes, no web");
+    says(&operator.run(&SWAP[..6]).await.exit(0), "the node already has a.b/c~d=1, gpu=yes, no web");
 
     let back = ["rollback", "swarm/nodes", "--json", "--settle=0", "--ack"];
     assert_eq!(fates(&operator, &back).await, ["agent ends", "train stranded", "train stranded"]);
@@ -85,10 +85,10 @@ async fn data_is_not_left_behind_without_a_warning() {
     operator.run(&["node", "label", "node-2", "--rm=disk", "--ack"]).await.exit(0);
     pass(30).await;
     says(&operator.run(&["why", "store"]).await, "pinnace node label node-2 disk=yes");
-    says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(3), "which stays on node-2");
+    says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(3), "but its data in d stays on node-2");
     operator.run(&["node", "label", "node-2", "disk=yes"]).await.exit(0);
     says(&operator.run(&["node", "label", "node-3", "disk=yes"]).await.exit(0), "no task starts or stops");
-    says(&operator.run(&["node", "label", "node-2", "disk=no"]).await.exit(3), "that stays on node-2");
+    says(&operator.run(&["node", "label", "node-2", "disk=no"]).await.exit(3), "but the data in d stays on node-2");
 }
 
 #[tokio::test(start_paused = true)]
@@ -97,7 +97,7 @@ async fn a_paused_node_keeps_its_tasks_until_it_is_active() {
     let operator = swarm.at("node-1");
     operator.run(&["node", "pause", "node-2"]).await.exit(0);
     let said = operator.run(&["node", "label", "node-2", "gpu=yes", "--rm=disk", "--ack"]).await.exit(0);
-    says(&said, "stop as soon as it is active");
+    says(&said, "stop as soon as the node is active");
     pass(30).await;
     assert_eq!(running(&swarm).await, "store web web");
 }
@@ -110,11 +110,11 @@ async fn bad_labels_are_refused_before_any_call() {
         ("gpu", "is not KEY=VALUE"),
         ("=1", "needs a key"),
         ("a b=1", "contains a space"),
-        ("gpu==yes", "reads like a constraint"),
+        ("gpu==yes", "looks like a constraint"),
         ("a=\u{1b}[2J", "control characters"),
-        ("a=1|--rm=a", "named twice"),
-        ("--rm=a=1", "by its key alone"),
-        (&long, "at most 255 bytes"),
+        ("a=1|--rm=a", "given twice"),
+        ("--rm=a=1", "give only its key"),
+        (&long, "limited to 255 bytes"),
         (&many, "at most 32 labels"),
     ] {
         let verb: Vec<&str> = ["node", "label", "node-2"].into_iter().chain(arguments.split('|')).collect();
@@ -174,7 +174,7 @@ async fn the_console_sets_undoes_and_removes_a_label() {
     }
     desk.press("v");
     desk.wait("the history", 10, |text| text.contains("label node-2: gpu=yes")).await;
-    assert!(!desk.text().contains("its labels were changed"), "{}", desk.text());
+    assert!(!desk.text().contains("labels changed"), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]

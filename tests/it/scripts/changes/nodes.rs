@@ -39,7 +39,7 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     let swarm = labelled();
     let operator = swarm.at("node-1");
     let shown = operator.run(&["node", "drain", "node-3", "--dry-run"]).await.exit(0);
-    for part in ["drain", "node-3", "stranded", "postgres-n2-a", "whatever `update_config` says", "cannot lose another"]
+    for part in ["drain", "node-3", "stranded", "postgres-n2-a", "regardless of `update_config`", "cannot lose another"]
     {
         assert!(shown.out.contains(part), "{part}: {}", shown.out);
     }
@@ -47,10 +47,10 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     let refused = operator.run(&["node", "drain", "node-3"]).await.exit(3);
     assert!(refused.err.contains("--ack"), "{}", refused.err);
     let done = operator.run(&["node", "drain", "node-3", "--ack", "--settle", "0"]).await.exit(0);
-    assert!(done.out.contains("no task of the swarm is left on it"), "{}", done.out);
+    assert!(done.out.contains("no Swarm task is left on the node"), "{}", done.out);
     assert_eq!(swarm.availability("node-3").await, "drain");
     let again = operator.run(&["node", "drain", "node-3"]).await.exit(0);
-    assert!(again.out.contains("availability is `drain` already"), "{}", again.out);
+    assert!(again.out.contains("availability is already `drain`"), "{}", again.out);
     let history = operator.run(&["history"]).await;
     let lines: Vec<&str> = history.out.lines().filter(|line| line.contains("drain")).collect();
     assert!(lines.len() == 1 && lines[0].contains("drain node-3"), "no event beside the change: {}", history.out);
@@ -116,13 +116,13 @@ async fn a_finished_drain_that_was_reversed_is_named_and_the_rest_goes_on() {
     let history = second.run(&["history", "swarm/nodes", "--json"]).await.json();
     let change = history["changes"][0]["id"].as_str().unwrap();
     let offer = second.run(&["resume", change]).await.exit(3).out;
-    assert!(offer.contains(&format!("{drained} is no longer at drain: its update was reversed")), "{offer}");
+    assert!(offer.contains(&format!("{drained} is no longer at drain: the update was reverted")), "{offer}");
     let resumed = second.run(&["resume", change, "--continue", "--settle", "0", "--json"]).await.exit(5).json();
     assert_eq!(resumed["outcome"], "partial", "{resumed:#}");
     let units: Vec<&str> = resumed["units"].as_array().unwrap().iter().filter_map(Value::as_str).collect();
     assert_eq!(units.iter().filter(|unit| **unit == "superseded").count(), 2, "its pause and its drain: {units:?}");
     let why = resumed["failures"][0]["why"].as_str().unwrap();
-    assert!(why.starts_with("after its update, another tool changed it"), "{why}");
+    assert!(why.starts_with("after the update, another tool changed the node"), "{why}");
     let other = if drained == "node-3" { "node-2" } else { "node-3" };
     assert_eq!((&*swarm.availability(drained).await, &*swarm.availability(other).await), ("active", "drain"));
 }

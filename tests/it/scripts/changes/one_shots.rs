@@ -59,16 +59,17 @@ async fn slots_that_have_not_run_are_a_rollout_but_can_be_stopped() {
     swarm.deploy("it", "job:2");
     sleep(Duration::from_secs(30)).await;
     assert!(runs(&swarm, "job:2").await < 4);
-    assert!(operator.run(&["scale", "it=5"]).await.exit(1).out.contains("its rollout is paused"));
+    assert!(operator.run(&["scale", "it=5"]).await.exit(1).out.contains("the rollout is paused"));
     operator.run(&["scale", "it=0"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn every_task_of_a_one_shot_runs_once_as_the_plan_says() {
-    for (replicas, then) in [(1, "counts exit code 0 as done"), (2, "until every task has run"), (12, "until every")] {
+    for (replicas, then) in [(1, "treats exit code 0 as success"), (2, "until every task has run"), (12, "until every")]
+    {
         let swarm = one_shot(replicas, "none", "pause");
         let said = swarm.at("node-1").run(&["apply", "it", "--pin", &format!("{HUB}/job:2"), "--ack"]).await.exit(0);
-        let forecast = "if a task ends within 5 s, Docker treats that as a failure and pauses";
+        let forecast = "if a task exits within 5 s, Docker treats that as a failure and pauses";
         assert!(said.out.contains(forecast) && said.out.contains(then), "{}", said.out);
         let replicas = usize::try_from(replicas).unwrap();
         assert_eq!((runs(&swarm, "job:2").await, runs(&swarm, "job:1").await), (replicas, replicas));
@@ -92,10 +93,10 @@ async fn the_rollback_of_a_one_shot_by_the_engine_is_predicted_and_explained() {
     let said = swarm.at("node-1").run(&["apply", "it", "--pin", &pin, "--ack", "--json"]).await.exit(1).json();
     let findings = said["plan"]["findings"].as_array().unwrap();
     let warning = findings.iter().find(|finding| finding["code"] == "update-policy").unwrap();
-    assert!(warning["message"].as_str().unwrap().contains("Docker rolls this change back"), "{warning}");
+    assert!(warning["message"].as_str().unwrap().contains("Docker rolls back and runs the old spec"), "{warning}");
     assert_eq!((&warning["severity"], &said["units"]), (&json!("warning"), &json!(["rolled-back"])));
     let why = said["failures"][0]["why"].as_str().unwrap();
-    assert!(why.contains("exited with code 0, and within 5 s the engine counts that as a failure"), "{why}");
+    assert!(why.contains("exited with code 0, and Docker treats any exit within 5 s as a failure"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -108,7 +109,11 @@ async fn a_one_shot_is_not_done_before_the_engine_has_judged_it_after_the_delay(
         .run(&["apply", "it", "--pin", &format!("{HUB}/job:2"), "--ack", "--stuck", "3"])
         .await
         .exit(1);
-    assert!(said.out.contains("ends within 31 s") && said.out.contains("the engine rolled it back"), "{}", said.out);
+    assert!(
+        said.out.contains("exits within 31 s") && said.out.contains("Docker rolled the service back"),
+        "{}",
+        said.out
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -117,8 +122,8 @@ async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
     let operator = swarm.at("node-1");
     let said =
         operator.run(&["apply", "it", "--pin", &format!("{HUB}/app:2"), "--stuck", "3", "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("update delay of 60 s, 2 times: this takes 2 min or more"), "{}", said.out);
-    assert!(said.out.contains("the next follows after the update delay (60 s)"), "{}", said.out);
+    assert!(said.out.contains("update delay of 60 s, 2 times: this takes at least 2 min"), "{}", said.out);
+    assert!(said.out.contains("the next task follows after the update delay (60 s)"), "{}", said.out);
     assert!((125..150).contains(&said.took.as_secs()), "{:?}", said.took);
     // The engine waits once more, after the last task; nothing depends on that.
     assert_eq!(update_state(&swarm).await, "updating");
@@ -149,5 +154,5 @@ async fn the_delay_in_a_rollback_by_the_engine_is_not_stuck() {
     let pin = format!("{HUB}/app:bad");
     let said = operator.run(&["apply", "it", "--pin", &pin, "--ack", "--stuck", "3", "--json"]).await.exit(1).json();
     assert_eq!(said["units"], json!(["rolled-back"]), "{said:#}");
-    assert!(said["failures"][0]["why"].as_str().unwrap().ends_with("the engine rolled it back"), "{said:#}");
+    assert!(said["failures"][0]["why"].as_str().unwrap().ends_with("Docker rolled the service back"), "{said:#}");
 }

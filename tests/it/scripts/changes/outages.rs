@@ -183,7 +183,7 @@ async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
         (Outage::RestartAfter, "the connection to demo broke"),
         (Outage::Refused, unconfirmed),
         (Outage::Late, unconfirmed),
-        (Outage::QuorumLost, "this manager has no leader"),
+        (Outage::QuorumLost, "this manager sees no leader"),
         (Outage::LeaderMoved, " live "),
         (Outage::Stalled, "no answer within"),
     ];
@@ -193,7 +193,7 @@ async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
         let with = |words: &str| screens.iter().find(|text| text.contains(words));
         assert!(with(said).is_some(), "{outage:?} in {phase:?}: nothing says `{said}`");
         // The change is this console's own, and a stalled daemon answers no reads either.
-        for wrong in ["running elsewhere", "unfinished", "answers reads but no writes"] {
+        for wrong in ["running elsewhere", "unfinished", "answers reads but not writes"] {
             assert_eq!(with(wrong), None, "{outage:?} in {phase:?}");
         }
     }
@@ -264,7 +264,11 @@ async fn a_disk_that_fills_in_the_middle_loses_nothing() {
     // A new change is journaled before it starts: with a full disk it does not.
     let back = ["rollback", "shop", "--settle", "0", "--ack"];
     let refused = operator.run(&back).await.exit(3);
-    assert!(refused.err.contains("could not be journaled") && refused.err.contains("free space"), "{}", refused.err);
+    assert!(
+        refused.err.contains("could not be recorded in the journal") && refused.err.contains("free some disk space"),
+        "{}",
+        refused.err
+    );
     assert_eq!(operator.calls().into_iter().filter(Call::landed).count(), 2);
 
     std::fs::remove_file(folder.join("fill")).unwrap();
@@ -289,9 +293,9 @@ async fn a_torn_and_damaged_local_log_is_reported_and_loses_no_change() {
 
     let checked = operator.run(&["journal", "check"]).await.exit(0);
     assert!(checked.err.contains("moved an incomplete last line"), "{checked:?}");
-    assert!(checked.err.contains(".jsonl:1: line left out"), "{checked:?}");
+    assert!(checked.err.contains(".jsonl:1: line skipped"), "{checked:?}");
     let history = operator.run(&["history", "shop", "--json"]).await.exit(0);
-    assert!(history.err.contains(".jsonl:1: line left out"), "{history:?}");
+    assert!(history.err.contains(".jsonl:1: line skipped"), "{history:?}");
     assert_eq!(history.json()["changes"][0]["outcome"], "done");
     operator.run(&["rollback", "shop", "--settle", "0", "--ack"]).await.exit(0);
     assert_eq!(swarm.spec("shop_a").await, before);

@@ -87,7 +87,7 @@ async fn the_result_of_clearing_a_pin_says_so() {
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
     desk.idle(1).await;
     desk.press("a");
-    desk.wait("the result", 60, |text| text.contains("Done. The pins are saved, and no task restarted.")).await;
+    desk.wait("the result", 60, |text| text.contains("Done. The pins were saved. No task was restarted.")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -98,7 +98,7 @@ async fn a_typo_and_a_wrong_platform_show_in_their_rows() {
     desk.wait("the check", 10, |text| text.contains("no such tag")).await;
     insta::assert_snapshot!("typo", desk.text());
     desk.press("tab enter end enter 2 . 8 . 5 enter");
-    desk.wait("both checks", 10, |text| text.contains("fits all 3 nodes") && text.contains("s390x")).await;
+    desk.wait("both checks", 10, |text| text.contains("platform matches") && text.contains("s390x")).await;
     insta::assert_snapshot!("platform", desk.text());
 }
 
@@ -136,7 +136,7 @@ async fn a_wrong_pin_is_corrected_in_place() {
     desk.press("enter backspace");
     desk.wait("the start of a tag", 10, |text| text.contains("> 2.9. ")).await;
     desk.press("0 enter");
-    desk.wait("the check", 10, |text| text.contains("Fits all 3 nodes")).await;
+    desk.wait("the check", 10, |text| text.contains("supports the platform of all 3 nodes")).await;
     desk.press("t end [ esc t");
     desk.wait("the broken text", 10, |text| text.contains("1 error ╮") && text.contains("│ ✖ Line 5")).await;
 }
@@ -188,7 +188,7 @@ async fn typing_replaces_a_wrong_pin() {
     desk.press("enter 2 . 8 . 5 enter");
     desk.wait("the check", 10, |text| text.contains("s390x")).await;
     desk.press("enter 2 . 9 . 0 enter");
-    desk.wait("the check", 10, |text| text.contains("fits all 3 nodes")).await;
+    desk.wait("the check", 10, |text| text.contains("platform matches")).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -57,7 +57,7 @@ async fn a_chosen_image_of_any_depth_by_tag_digest_or_change() {
         ]
     );
     let said = operator.run(&["history", "shop_a"]).await.exit(0);
-    assert!(said.out.contains("What shop_a has now, and had before"), "{}", said.out);
+    assert!(said.out.contains("Current and earlier versions of shop_a"), "{}", said.out);
     let ids: Vec<String> = {
         let view = operator.run(&["history", "shop_a", "--json"]).await.exit(0).json();
         let changes = view["changes"].as_array().unwrap().iter();
@@ -132,12 +132,12 @@ async fn the_list_asks_registries_only_for_what_is_on_the_screen() {
     let mut desk = Desk::open(&operator, (80, 24));
     shop_a(&mut desk).await;
     desk.press("B");
-    desk.wait("what is on the screen", 30, |text| text.matches("✓ fits").count() == 11).await;
+    desk.wait("what is on the screen", 30, |text| text.matches("✓ platform").count() == 11).await;
     desk.pass(2000, |_| {}).await;
     let asked = (10..45).filter(|nth| desk.knows(&format!("{HUB}/app:1.4.{nth}"))).count();
     assert!((10..=16).contains(&asked), "{asked} of 35 tags were asked for");
     desk.press("G");
-    desk.wait("the last ones", 30, |text| text.contains("1.4.10  ") && text.matches("✓ fits").count() >= 8).await;
+    desk.wait("the last ones", 30, |text| text.contains("1.4.10  ") && text.matches("✓ platform").count() >= 8).await;
 }
 
 /// Moves from the first screen to the row of the shop's first service.
@@ -241,7 +241,7 @@ async fn a_registry_that_never_answers_holds_a_rollback_up_for_seconds_only() {
         .unwrap();
     let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(3);
     assert!(
-        said.out.contains("warning not-verified") && said.out.contains("did not answer in full within 5 s"),
+        said.out.contains("warning not-verified") && said.out.contains("no complete answer within 5 s"),
         "{said:?}"
     );
     assert!(said.took < Duration::from_secs(7), "{said:?}");

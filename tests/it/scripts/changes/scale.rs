@@ -102,7 +102,7 @@ async fn up_down_and_back_to_the_letter() {
     let stays = swarm.tasks(&["web"]).await;
     assert_eq!(stays.len(), 1);
     let again = other.run(&["scale", "web=1"]).await.exit(0);
-    assert!(again.out.contains("nothing to do: it has 1 replica already"), "{}", again.out);
+    assert!(again.out.contains("nothing to do: the service already has 1 replica"), "{}", again.out);
 }
 
 #[tokio::test(start_paused = true)]
@@ -155,7 +155,7 @@ async fn a_rollout_forbids_it_also_one_that_begins_meanwhile() {
     for count in ["web=5", "web=2", "web=0"] {
         let refused = operator.run(&["scale", count, "--ack"]).await.exit(1);
         assert!(
-            refused.out.contains("its rollout is paused") && refused.out.contains("`pinnace rollback web`"),
+            refused.out.contains("the rollout is paused") && refused.out.contains("`pinnace rollback web`"),
             "{}",
             refused.out
         );
@@ -165,7 +165,7 @@ async fn a_rollout_forbids_it_also_one_that_begins_meanwhile() {
     meddle_before_write(&swarm, "cafe_api", "app:2");
     let raced = operator.run(&["scale", "cafe_api=5", "--json"]).await.exit(1).json();
     assert_eq!(raced["outcome"], "failed");
-    assert!(raced["failures"][0]["why"].as_str().unwrap().contains("since the plan was made"), "{raced}");
+    assert!(raced["failures"][0]["why"].as_str().unwrap().contains("after the plan was made"), "{raced}");
     assert!(is_untouched(&operator) && replicas(&swarm, "cafe_api").await == 2);
 }
 
@@ -175,11 +175,11 @@ async fn a_database_never_has_two_servers() {
     let operator = swarm.at("node-1");
     for service in ["postgres-n1-a", "ledger"] {
         let refused = operator.run(&["scale", &format!("{service}=2"), "--ack", "--partial"]).await.exit(1);
-        assert!(refused.out.contains("two database servers on one data directory destroy it"), "{}", refused.out);
+        assert!(refused.out.contains("two database servers on one data directory corrupt the data"), "{}", refused.out);
     }
     assert!(operator.writes().is_empty());
     let asks = operator.run(&["scale", "postgres-n1-a=0"]).await.exit(3);
-    assert!(asks.out.contains("the pgEdge control plane starts it again"), "{}", asks.out);
+    assert!(asks.out.contains("the pgEdge control plane's next update starts it again"), "{}", asks.out);
     operator.run(&["scale", "postgres-n1-a=0", "--ack"]).await.exit(0);
     operator.run(&["scale", "postgres-n1-a=start"]).await.exit(3);
     operator.run(&["scale", "postgres-n1-a=start", "--ack"]).await.exit(0);
@@ -212,13 +212,13 @@ async fn what_cannot_be_scaled_or_taken_back_says_why() {
     let swarm = swarm();
     let operator = swarm.at("node-1");
     for (args, code, words) in [
-        (&["scale", "agent=2"][..], 1, "it runs one task on each of its nodes"),
+        (&["scale", "agent=2"][..], 1, "a global service runs one task per node"),
         (&["scale", "web"], 2, "is not SERVICE=N"),
         (&["scale", "web=many"], 2, "is not SERVICE=N"),
-        (&["scale", "web=2", "web=3"], 2, "named twice"),
-        (&["scale", "web=2", "cafe_api=3"], 2, "several groups"),
+        (&["scale", "web=2", "web=3"], 2, "listed twice"),
+        (&["scale", "web=2", "cafe_api=3"], 2, "not in the same stack"),
         (&["scale", "shop=2"], 2, "has several services"),
-        (&["scale", "nobody=2"], 2, "no group or service"),
+        (&["scale", "nobody=2"], 2, "no stack or service named"),
     ] {
         let said = operator.run(args).await;
         assert!(said.code == Some(code) && format!("{}{}", said.out, said.err).contains(words), "{said:?}");
@@ -227,7 +227,7 @@ async fn what_cannot_be_scaled_or_taken_back_says_why() {
     let change = newest(&operator, "web").await;
     set(&swarm, "web", 7);
     let late = operator.run(&["rollback", "web", "--to", &change]).await.exit(1);
-    assert!(late.out.contains("it has 7 replicas now, not the 5 that this change set"), "{}", late.out);
+    assert!(late.out.contains("the service now has 7 replicas, not the 5 that this change set"), "{}", late.out);
     assert_eq!(replicas(&swarm, "web").await, 7);
 }
 

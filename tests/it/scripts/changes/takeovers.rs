@@ -80,7 +80,7 @@ async fn an_unknown_gate_or_policy_is_shown_and_never_resumed() {
         let operator = swarm.at("node-2");
         for order in ["--continue", "--roll-back", "--keep"] {
             let said = operator.run(&["resume", &change, order]).await.exit(3);
-            says(&said, "a newer pinnace");
+            says(&said, "a newer version of pinnace");
             says(&said, "shop_b");
         }
         assert!(operator.writes().is_empty(), "{place}");

@@ -46,7 +46,7 @@ async fn an_update_that_was_wholly_undone_fails_and_blames_no_bystander() {
     let operator = swarm.at("node-1");
     let pins = [format!("--pin=api={HUB}/app:1.1.0"), format!("--pin=web={HUB}/app:1.2.0")];
     let said = operator.run(&["apply", "shop", &pins[0], &pins[1], "--ack"]).await.exit(1);
-    says(&said, "will likely fail with the new image too");
+    says(&said, "already failing; if the new image fails too");
     says(&said, "error: the update failed and was rolled back");
     assert_eq!([tag(&swarm, "shop_api"), tag(&swarm, "shop_web")], ["1.0.0"; 2]);
     gate(&operator, &[("api", "1.1.0")]).await.exit(0);

@@ -68,7 +68,7 @@ async fn undoing_it_needs_a_named_target_and_an_acknowledgement() {
     for target in ["shop", "shop_web"] {
         says(&roll_back(&operator, &[target, "--ack"]).await.exit(0), "nothing to do");
     }
-    says(&roll_back(&operator, &["shop_web", "--to", "1.1.0"]).await.exit(3), "and this plan brings that back");
+    says(&roll_back(&operator, &["shop_web", "--to", "1.1.0"]).await.exit(3), "and this plan deploys it again");
     roll_back(&operator, &["shop_web", "--to", "1.1.0", "--ack"]).await.exit(0);
     assert_eq!(tag(&swarm, "shop_web"), "1.1.0");
 }
@@ -80,7 +80,7 @@ async fn a_later_outage_does_not_lead_back_to_it() {
         let swarm = rolled_back("client", |_| ()).await;
         outage(&swarm, "shop_web", seconds).await;
         let operator = swarm.at("node-1");
-        says(&roll_back(&operator, &["shop_web"]).await.exit(1), "and this plan brings that back");
+        says(&roll_back(&operator, &["shop_web"]).await.exit(1), "and this plan deploys it again");
         roll_back(&operator, &["shop", "--ack"]).await.exit(1);
         assert!(operator.writes().is_empty());
         let mut desk = Desk::open(&operator, (120, 40));

@@ -40,7 +40,7 @@ async fn a_previous_spec_whose_update_was_paused_is_passed_over() {
     deploy(&swarm, "web", "late", |_| ());
     pass(300).await;
     let operator = swarm.at("node-1");
-    says(&roll_back(&operator, &["web"]).await.exit(3), "1.0.0 is not known to have run well");
+    says(&roll_back(&operator, &["web"]).await.exit(3), "1.0.0 is not known to have worked");
     assert_eq!(tag(&swarm, "web"), "late");
     operator.run(&["rollback", "web", "--ack"]).await.exit(0);
     assert_eq!(tag(&swarm, "web"), "1.0.0");
@@ -113,6 +113,6 @@ async fn an_image_that_only_this_machine_remembers_can_be_named() {
     }
     let image = swarm.image("app:1.0.0").1;
     let args = ["rollback", "web", "--dry-run", "--to", &image];
-    says(&swarm.at("node-2").run(&args).await, "it names no earlier image");
+    says(&swarm.at("node-2").run(&args).await, "this matches no earlier image");
     says(&operator.run(&args).await, "Roll back web to app:1.0.0");
 }

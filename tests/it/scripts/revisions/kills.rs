@@ -72,7 +72,7 @@ async fn a_fence_does_not_drop_the_last_copy_without_an_acknowledgement() {
         let (swarm, good) = announced().await;
         let operator = swarm.at("node-2");
         let said = resume(&operator, "web", &["--keep"]).await;
-        assert!(said.out.contains("last copy of the revision that worked"), "{said:?}");
+        assert!(said.out.contains("last copy of the working revision"), "{said:?}");
         assert_eq!(service(&swarm, "web").await["PreviousSpec"], good);
         resume(&operator, "web", options).await;
         assert_ne!(newest_change(&operator, "web").await.unwrap()["outcome"], "running");
@@ -86,9 +86,9 @@ async fn a_resume_stops_if_the_copy_is_gone() {
     meddle(&swarm, "web", |_| ());
     let before = spec(&swarm, "web").await;
     let said = resume(&swarm.at("node-2"), "web", &["--continue"]).await.exit(1);
-    assert!(said.out.contains("the engine's copy of the revision is gone"), "{said:?}");
+    assert!(said.out.contains("Docker no longer has a copy of the revision"), "{said:?}");
     assert!(!said.out.contains("rolled-back"), "{said:?}");
     let report = swarm.at("node-3").run(&["report"]).await.out;
-    assert!(report.contains("web") && !report.contains("went back:"), "{report}");
+    assert!(report.contains("web") && !report.contains("; rolled back:"), "{report}");
     assert_eq!(spec(&swarm, "web").await, before);
 }

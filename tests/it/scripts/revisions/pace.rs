@@ -103,7 +103,8 @@ async fn a_database_goes_one_at_a_time_and_stop_first() {
     let step = &told["plan"]["units"][0];
     assert_eq!((&step["pace"]["parallelism"], &step["pace"]["start_first"]), (&json!(1), &json!(false)));
     assert!(
-        step["notes"].to_string().contains("not all at once: it is a database") && !is_by_engine(&swarm, "db").await,
+        step["notes"].to_string().contains("a database's tasks are never replaced all at once")
+            && !is_by_engine(&swarm, "db").await,
         "{step:#}"
     );
 }

@@ -54,7 +54,7 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
         assert_no_marker(&swarm, &operator).await;
         let again = roll_back(&operator, &["web"]).await.exit(0);
-        assert!(again.out.contains("was a rollback"), "{}", again.out);
+        assert!(again.out.contains("was already a rollback"), "{}", again.out);
         let events = operator.run(&["events"]).await.exit(0).out;
         assert!(!events.contains("docker service rollback"), "{events}");
     }
@@ -105,12 +105,12 @@ async fn without_a_good_task_it_goes_to_the_previous_spec_unless_that_failed() {
         let said = roll_back(&operator, &["web"]).await.exit(i32::from(second.is_some()));
         if second.is_some() {
             assert!(
-                said.out.contains("copy of the revision that worked is gone") && operator.writes().is_empty(),
+                said.out.contains("Docker no longer has the revision that worked") && operator.writes().is_empty(),
                 "{}",
                 said.out
             );
         } else {
-            assert!(said.out.contains("it is not known whether 1.0.0 worked"), "{}", said.out);
+            assert!(said.out.contains("has no record of whether 1.0.0 worked"), "{}", said.out);
             assert_eq!(spec(&swarm, "web").await, good);
         }
     }
@@ -130,7 +130,7 @@ async fn a_record_proves_the_previous_spec_after_its_tasks_are_gone() {
     assert!(said.out.contains("ran here") && !said.out.contains("not-known-to-run"), "{}", said.out);
     assert_eq!(service(&swarm, "web").await["UpdateStatus"]["State"], "rollback_completed");
     let listed = swarm.at("node-2").run(&["history", "web"]).await.exit(0).out;
-    assert_eq!(listed.matches("its settings are gone").count(), 1, "{listed}");
+    assert_eq!(listed.matches("settings no longer known").count(), 1, "{listed}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -231,7 +231,7 @@ async fn parts_of_a_healthy_service_are_offered_and_taken_only_when_named() {
     let said = roll_back(&operator, &["web"]).await.exit(3);
     assert!(said.out.contains("`--last-deploy`") && operator.writes().is_empty(), "{}", said.out);
     let said = roll_back(&operator, &["web", "--with", "B"]).await;
-    assert!(said.out.contains("choose among: environment.A") && said.code != Some(0), "{said:?}");
+    assert!(said.out.contains("choose from: environment.A") && said.code != Some(0), "{said:?}");
     roll_back(&operator, &["web", "--with", "all"]).await.exit(0);
     assert_eq!(spec(&swarm, "web").await, good);
     pass(60).await;
@@ -245,7 +245,7 @@ async fn a_combination_that_never_ran_needs_an_acknowledgement() {
     let cases: [(&[&str], &str, &[&str]); 3] = [
         (&["--without", "image"], "new-combination", &["app:1.1.0", "A=1"]),
         (&["--without", "A"], "new-combination", &["app:1.0.0", "A=2"]),
-        (&["--image-only"], "stays as it is now: environment A, SIM_BEHAVIOUR", &["app:1.0.0", "A=2", "SIM_BEHAVIOUR"]),
+        (&["--image-only"], "not rolled back: environment A, SIM_BEHAVIOUR", &["app:1.0.0", "A=2", "SIM_BEHAVIOUR"]),
     ];
     for (options, says, has) in cases {
         let swarm = swarm_of(&["web"], 3, ONE_BY_ONE);
@@ -334,7 +334,7 @@ async fn every_write_that_drops_the_last_copy_has_a_warning() {
     {
         let said = operator.run(verb).await.exit(3);
         assert!(
-            said.out.contains("warning other-edit") && said.out.contains("no copy left of what worked"),
+            said.out.contains("warning other-edit") && said.out.contains("may no longer have the revision that worked"),
             "{}",
             said.out
         );

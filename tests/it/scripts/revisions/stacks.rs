@@ -26,7 +26,7 @@ async fn the_failing_service_goes_back_and_the_others_are_named() {
     let (swarm, good) = deployed(&["shop_b"]).await;
     let (operator, mut wanted) = (swarm.at("node-1"), swarm.specs(&SERVICES).await);
     let said = roll_back(&operator, &["shop"]).await.exit(0);
-    assert!(said.out.contains("the same deploy also changed a, c;"), "{}", said.out);
+    assert!(said.out.contains("the same deploy also changed a, c, which"), "{}", said.out);
     wanted[1].clone_from(&good[1]);
     for _ in 0..2 {
         assert_eq!(swarm.specs(&SERVICES).await, wanted);
@@ -57,7 +57,9 @@ async fn healthy_services_are_not_planned_while_one_crashes_without_a_way_back()
     let operator = swarm.at("node-1");
     let said = roll_back(&operator, &["shop"]).await.exit(1);
     assert!(
-        said.out.contains("shop_b") && said.out.contains("is gone") && operator.writes().is_empty(),
+        said.out.contains("shop_b")
+            && said.out.contains("no longer has the revision that worked")
+            && operator.writes().is_empty(),
         "{}",
         said.out
     );

@@ -50,7 +50,7 @@ async fn a_label_edit_is_told_and_stays() {
     let operator = swarm.behind("node-1", at_first_look(label));
     let pin = format!("a={HUB}/app:new");
     let said = operator.run(&["apply", "s", "--pin", &pin, "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("s_a: another tool edited other parts of it meanwhile (Labels)"), "{}", said.out);
+    assert!(said.out.contains("s_a: another tool changed other settings in the meantime (Labels)"), "{}", said.out);
     assert!(swarm.spec("s_a").await.contains("\"owner\":\"somebody\""));
     until_runs(&swarm, "s_a", &swarm.image("app:new").1, 3).await;
 }
@@ -60,10 +60,10 @@ async fn a_label_edit_is_told_and_stays() {
 async fn others_are_told_by_what_they_did() {
     for (hand, says) in [
         ("deploy", "likely `docker stack deploy`"),
-        ("update", "not from its stack file"),
+        ("update", "not from the stack file"),
         ("force", "forced an update"),
-        ("rollback", "another tool rolled it back"),
-        ("back", "another tool set it back"),
+        ("rollback", "another tool rolled the service back"),
+        ("back", "another tool set the service back"),
     ] {
         let swarm = Swarm::of(&world("healthy-after:5", &part("a", "", "")));
         let (other, (tag, image), (_, old)) = (swarm.clone(), swarm.image("app:2"), swarm.image("app:1"));

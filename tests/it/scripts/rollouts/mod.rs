@@ -235,7 +235,7 @@ async fn reads_work_and_writes_do_not() {
     let operator = swarm.behind("node-1", once(When::Before, "s_a", move || fault(&other, hang.clone())));
     let pin = format!("a={HUB}/app:new");
     let said = operator.run(&["apply", "s", "--pin", &pin, "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("problem: the manager answers reads but no writes"), "{}", said.out);
+    assert!(said.out.contains("problem: the manager answers reads but not writes"), "{}", said.out);
 }
 
 /// Checks that the cause is reported: a node's error is always `No such image`, whatever the reason.
@@ -298,7 +298,7 @@ async fn the_image_is_verified_before_each_unit() {
     let operator = swarm.behind("node-1", once(When::After, "s_a", move || fault(&other, hangs.clone())));
     let pins = ["a", "b"].map(|part| format!("{part}={HUB}/app:new"));
     let said = operator.run(&["apply", "s", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0"]).await.exit(0);
-    assert!(said.out.contains("s_b: its image could not be verified again"), "{}", said.out);
+    assert!(said.out.contains("s_b: the image could not be checked again"), "{}", said.out);
 }
 
 /// Tries services whose tasks exit, and global services.
@@ -323,7 +323,7 @@ async fn one_shots_and_global_services() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "global = true\n")));
     node(&swarm, "node-3", "pause");
     let told = apply(&swarm.at("node-1"), &["a"], &["--settle", "0", "--stuck", "10"]).await.exit(5).json();
-    assert!(why(&told).contains("node-3 (ready, pause) accepts no new tasks, and still has the old one"), "{told:#}");
+    assert!(why(&told).contains("node-3 (ready, pause) accepts no new tasks, and still has the old task"), "{told:#}");
 }
 
 /// Moves to the fleet screen with the cursor on a service.

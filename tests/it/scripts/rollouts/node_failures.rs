@@ -123,18 +123,17 @@ async fn a_question_that_goes_by_itself() {
         desk.press("a");
         tokio::time::sleep(Duration::from_secs(60)).await;
         desk.wait("the question", 60, |text| {
-            text.contains("neither fails nor progresses")
-                && text.contains("no suitable node")
-                && text.contains("K  keep")
+            text.contains("is making no progress") && text.contains("no suitable node") && text.contains("K  keep")
         })
         .await;
         assert!(desk.text().contains("Activate or label a node"), "{}", desk.text());
         match answer {
             "" => {
                 node(&swarm, "node-3", "active");
-                let went = |text: &str| !text.contains("neither fails") && !text.contains("Done.");
+                let went = |text: &str| !text.contains("making no progress") && !text.contains("Done.");
                 desk.wait("the question to go while it goes on", 60, went).await;
-                desk.wait("it to be done", 60, |text| text.contains("Done.") && !text.contains("neither fails")).await;
+                desk.wait("it to be done", 60, |text| text.contains("Done.") && !text.contains("making no progress"))
+                    .await;
             }
             "R" => {
                 desk.press("R");
@@ -183,7 +182,7 @@ async fn how_long_something_waits_is_a_setting_of_console_and_verbs() {
         desk_plans(&mut desk, "new").await;
         let began = Instant::now();
         desk.press("a");
-        desk.wait("the question", seconds + 60, |text| text.contains("neither fails nor progresses")).await;
+        desk.wait("the question", seconds + 60, |text| text.contains("is making no progress")).await;
         assert!(wanted.contains(&began.elapsed()), "{text}: {:?}", began.elapsed());
         desk.press("K");
         desk.wait("it to be left", 30, |text| text.contains("may have the new spec")).await;
@@ -209,7 +208,7 @@ async fn a_start_that_the_node_breaks_off_is_no_failure_of_the_image() {
         assert!(note.contains("aborted the start of a task") && note.contains("continued the rollout"), "{told:#}");
         if each_time {
             let why = why(&told);
-            assert!(why.contains("paused the rollout 4 times") && why.contains("apply it again"), "{why}");
+            assert!(why.contains("paused the rollout 4 times") && why.contains("try again: Docker aborted"), "{why}");
         }
     }
 }

@@ -21,7 +21,10 @@ async fn the_engine_is_asked_whether_it_still_has_the_image() {
         let operator = swarm.at("node-1");
         let target = if is_pinned { &pinned } else { &tag };
         let said = operator.run(&["rollback", "s_a", "--to", target, "--ack", "--unverified", "--settle=0"]).await;
-        assert!(said.has(if is_pruned { "node-1 does not have it" } else { "node-1 has it" }), "{said:?}");
+        assert!(
+            said.has(if is_pruned { "node-1 does not have the image" } else { "node-1 has the image" }),
+            "{said:?}"
+        );
         assert_eq!((said.code == Some(0), landed(&operator) > 0), (!is_pruned, !is_pruned), "{said:?}");
     }
 }

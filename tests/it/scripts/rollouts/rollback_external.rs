@@ -46,7 +46,7 @@ async fn a_bad_deploy_that_pinnace_never_saw_goes_back() {
     let plan = operator.run(&["rollback", "s", "--dry-run", "--json"]).await.exit(0).json();
     assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 1, "stays": 2 }), "{plan:#}");
     let said = operator.run(&["rollback", "s", "--settle", "1"]).await.exit(0);
-    assert!(said.out.contains("1 task restarts, 2 stay"), "{}", said.out);
+    assert!(said.out.contains("1 task restarts, 2 unchanged"), "{}", said.out);
     is_back(&swarm, &tasks).await;
     all_spliced(&operator);
 

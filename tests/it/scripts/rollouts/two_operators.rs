@@ -46,13 +46,13 @@ async fn an_update_stops_before_its_next_unit_when_a_node_is_drained() {
     let told = stopped.json();
     assert_eq!((&told["outcome"], &told["units"]), (&json!("detached"), &json!(["done", "untouched"])), "{told:#}");
     let note = told["notes"].to_string();
-    assert!(note.contains("node-3 no longer runs tasks of s_b: it was drained"), "{note}");
+    assert!(note.contains("node-3 no longer runs tasks of s_b: the node was drained"), "{note}");
     assert!(stopped.err.contains("` lists the choices"), "{}", stopped.err);
     assert!(!swarm.spec("s_b").await.contains("app:new"), "nothing was posted");
     let history = second.run(&["history", "s", "--json"]).await.json();
     let change = history["changes"][0]["id"].as_str().unwrap().to_owned();
     let offered = second.run(&["resume", &change]).await.exit(3);
-    assert!(offered.out.contains("it stopped: node-3 no longer runs tasks of s_b"), "{}", offered.out);
+    assert!(offered.out.contains("the change stopped: node-3 no longer runs tasks of s_b"), "{}", offered.out);
     second.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
     assert!(swarm.spec("s_b").await.contains("app:new"), "the order to continue was the answer");
 }

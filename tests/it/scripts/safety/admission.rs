@@ -50,14 +50,16 @@ const LOCKED: &str = "readonly = true\n";
 const OTHER_READ_ONLY: &str = "[[guard]]\ncluster = 'other'\nread_only = true\n";
 
 const STARTS: Refusal = None;
-const IS_READ_ONLY: Refusal = Some(("cluster given is read-only here", "this cluster is read-only here"));
-const IS_LOCKED: Refusal = Some(("the configuration has a mistake", "line 2 of the configuration has a mistake"));
+const IS_READ_ONLY: Refusal = Some(("cluster given is set to read-only", "this cluster is set to read-only"));
+const IS_READ_ONLY_FOR_TAKEOVER: Refusal =
+    Some(("cluster given is set to read-only", "this cluster is read-only here"));
+const IS_LOCKED: Refusal = Some(("the configuration has an error", "an error in line 2 of the configuration"));
 const NEEDS_NAME: Refusal = Some(("`--ack-cluster given`", "protected: type given,"));
 const IS_MISNAMED: Refusal = Some(("`--ack-cluster given`", "the name of this cluster is given"));
 const NEEDS_REASON: Refusal = Some(("a change needs a reason", "a change needs a reason"));
 const NEEDS_ACK: Refusal = Some(("acknowledge 1 warning first", "acknowledge 1 warning first"));
 const NEEDS_UNVERIFIED: Refusal = Some(("accept the unverified image of", "accept the unverified image of"));
-const IS_STALE: Refusal = Some(("is stale: shop_a runs", "stale: shop_a runs"));
+const IS_STALE: Refusal = Some(("is stale: shop_a now runs", "stale: shop_a now runs"));
 
 const CASES: &[(&str, Attempt, &[Answer], Refusal)] = {
     use Answer::{Ack, Name, Reason, Unverified, WrongName};
@@ -66,7 +68,7 @@ const CASES: &[(&str, Attempt, &[Answer], Refusal)] = {
         (OTHER_READ_ONLY, Redeploy, &[], STARTS),
         (READ_ONLY, Redeploy, &[Name, Reason], IS_READ_ONLY),
         (ALL_READ_ONLY, Rollback, &[], IS_READ_ONLY),
-        (READ_ONLY, TakeBack, &[], IS_READ_ONLY),
+        (READ_ONLY, TakeBack, &[], IS_READ_ONLY_FOR_TAKEOVER),
         (LOCKED, Redeploy, &[Name, Reason], IS_LOCKED),
         (PROTECTED, Redeploy, &[Name], NEEDS_REASON),
         (PROTECTED, Redeploy, &[Reason], NEEDS_NAME),
@@ -131,7 +133,7 @@ async fn the_console_admits_by_the_table() {
         let key = opened(&mut desk, *attempt).await;
         if *attempt == Attempt::Overtaken {
             swarm.deploy("shop_a", "app:2");
-            desk.wait("that it is stale", 30, |text| text.contains("Stale: ")).await;
+            desk.wait("that it is stale", 30, |text| text.contains("Out of date: ")).await;
         }
         for (answer, key) in [(Answer::Ack, "w"), (Answer::Unverified, "!")] {
             if answers.contains(&answer) {
@@ -198,7 +200,7 @@ async fn opened(desk: &mut Desk, attempt: Attempt) -> &'static str {
         Attempt::Keep => (Action::Rollback, "K"),
     };
     desk.run_action(action);
-    desk.wait("the plan", 30, |text| text.contains("preview") || text.contains("bring b to")).await;
+    desk.wait("the plan", 30, |text| text.contains("preview") || text.contains("set b to")).await;
     key
 }
 

@@ -33,7 +33,7 @@ async fn a_guard_in_doubt_stops_every_write_and_no_reading() {
         let place = format!("{file}:{line}:");
         for verb in [&["redeploy", "shop", "--ack", "--ack-cluster", "given", "--reason", "x"][..], &["record"]] {
             let said = operator.run(&[verb, &["--config", &file]].concat()).await.exit(3);
-            assert!(said.err.contains("is read-only here") && said.err.contains(&place), "{said:?}");
+            assert!(said.err.contains("is read-only, because") && said.err.contains(&place), "{said:?}");
         }
         let said = operator.run(&["history", "--config", &file]).await.exit(0);
         assert!(said.err.starts_with(&format!("warning: read-only because of {place}")), "{said:?}");
@@ -84,7 +84,7 @@ fn a_console_with_a_syntax_error_is_read_only_and_names_the_line() {
     let (mut terminal, _home) = Terminal::console_at(&engine, (80, 24), "ascii = false\nread_only: true\n");
     terminal.wait("the header and the place", limit(20), |text| {
         text.lines().next().is_some_and(|header| header.to_lowercase().contains("read-only"))
-            && text.contains("read-only: line 2 of the configuration")
+            && text.contains("read-only, because of an error in line 2 of the configuration")
     });
 }
 

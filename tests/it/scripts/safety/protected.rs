@@ -86,13 +86,13 @@ async fn the_console_asks_for_both_before_it_resumes_a_change() {
     let mut desk = Desk::configured(&operator.given, (80, 24), config);
     desk.wait("the unfinished change", 10, |text| text.contains("is unfinished")).await;
     desk.press("n n h");
-    desk.wait("its plan", 10, |text| text.contains("C  bring b to")).await;
+    desk.wait("its plan", 10, |text| text.contains("C  set b to")).await;
     desk.press("C");
     assert!(desk.text().contains("cluster sim is protected: a change needs a reason"), "{}", desk.text());
     desk.key_in("the rest\n");
     assert!(desk.text().contains("protected: type sim,"), "{}", desk.text());
     desk.key_in("sim\n");
-    assert!(desk.text().contains("Take this change over?"), "{}", desk.text());
+    assert!(desk.text().contains("Take over this change?"), "{}", desk.text());
     assert_eq!(operator.writes().len(), writes);
     desk.press("enter");
     desk.wait("the outcome", 60, |text| text.contains("Done.")).await;

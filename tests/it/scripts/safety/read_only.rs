@@ -38,6 +38,8 @@ const VERBS: &[&[&str]] = &[
     &["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack"],
     &["rollback", "shop", "--ack"],
     &["redeploy", "shop", "--ack"],
+    &["restart", "shop", "--ack"],
+    &["update", "shop_a", "--image", "r.example:5000/app:2", "--ack"],
     &["node", "drain", "node-3", "--ack"],
     &["node", "demote", "node-3", "--ack"],
     &["scale", "shop_a=3", "--ack"],

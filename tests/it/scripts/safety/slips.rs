@@ -52,7 +52,7 @@ async fn a_signed_number_of_replicas_is_a_difference() {
     for (number, code, tasks, words) in [
         ("+1", 0, 3, "replicas  2 → 3"),
         ("-2", 0, 1, "replicas  3 → 1"),
-        ("-2", 2, 1, "whole: cannot remove 2 of its replicas: it has 1"),
+        ("-2", 2, 1, "whole: cannot scale down by 2: the replica count is 1"),
         ("+0", 0, 1, "nothing to do"),
         ("++2", 2, 1, "is not SERVICE=N"),
         ("-+1", 2, 1, "is not SERVICE=N"),
@@ -65,7 +65,7 @@ async fn a_signed_number_of_replicas_is_a_difference() {
         assert!(format!("{}{}", said.out, said.err).contains(words), "{said:?}");
         assert_eq!(swarm.tasks(&["whole"]).await.len(), tasks, "{number}");
     }
-    assert!(run(&operator, "scale shop/a=+1 shop_a=+1").await.exit(2).err.contains("`shop_a` is named twice"));
+    assert!(run(&operator, "scale shop/a=+1 shop_a=+1").await.exit(2).err.contains("`shop_a` is listed twice"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -93,7 +93,7 @@ async fn a_file_cannot_give_one_service_two_images() {
     let operator = Swarm::start().at("node-1");
     let both = file(&operator, &format!("[service.a]\nimage = '{TWO}'\n[service.shop_a]\nimage = '{ONE}'\n"));
     let said = run(&operator, &format!("apply shop --pins {both} --ack --partial")).await.exit(1);
-    assert!(said.out.contains("error pin-shadowed: shop_a: it is pinned twice"), "{said:?}");
+    assert!(said.out.contains("error pin-shadowed: shop_a: the service is pinned twice"), "{said:?}");
     assert_eq!(operator.writes().len(), 0);
 }
 
@@ -128,7 +128,7 @@ async fn the_editor_refuses_a_second_name() {
     desk.wait("the pins", 10, |text| text.contains("[service.shop_a]")).await;
     desk.press("ctrl-home");
     desk.type_in(&format!("[service.a]\nimage = '{ONE}'\n"));
-    desk.wait("the error at its line", 10, |text| text.contains("error: it is pinned twice")).await;
+    desk.wait("the error at its line", 10, |text| text.contains("error: the service is pinned twice")).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -150,15 +150,15 @@ async fn empty_and_contradicting_options_change_nothing() {
     let writes = operator.writes().len();
     let (one, two) = (format!("a={ONE}"), format!("shop_a={TWO}"));
     for (args, words) in [
-        (&["apply", "storefront", "--pin", ""][..], "it is empty"),
-        (&["apply", "cron-box", "--pin", " "], "it is empty"),
+        (&["apply", "storefront", "--pin", ""][..], "the value is empty"),
+        (&["apply", "cron-box", "--pin", " "], "the value is empty"),
         (&["apply", "shop", "--pin", "a="], "`--unpin a` clears the pin"),
-        (&["apply", "shop", "--unpin", ""], "it is empty"),
-        (&["apply", "shop", "--pin", &one, "--pin", &two], "contradict each other"),
-        (&["apply", "shop", "--pin", &two, "--unpin", "a"], "contradict each other"),
-        (&["apply", "cron-box", "--pin", ONE, "--pin", TWO], "contradict each other"),
-        (&["rollback", "shop", "--to", ""], "it is empty"),
-        (&["resume", "", "--roll-back"], "it is empty"),
+        (&["apply", "shop", "--unpin", ""], "the value is empty"),
+        (&["apply", "shop", "--pin", &one, "--pin", &two], "conflict: both change the same pin"),
+        (&["apply", "shop", "--pin", &two, "--unpin", "a"], "conflict: both change the same pin"),
+        (&["apply", "cron-box", "--pin", ONE, "--pin", TWO], "conflict: both change the same pin"),
+        (&["rollback", "shop", "--to", ""], "the value is empty"),
+        (&["resume", "", "--roll-back"], "the value is empty"),
     ] {
         let said = operator.run(&[args, &["--ack"]].concat()).await.exit(2);
         assert!(said.err.contains(words), "{said:?}");
@@ -214,8 +214,8 @@ async fn a_mistake_in_a_file_is_an_error_with_its_line() {
             format!("[services.a]\nimage = '{TWO}'\n"),
             "line 1 of the pins: `services` is not a known section hint: did you mean `service`?",
         ),
-        (format!("[service.a]\nimage = '{TWO}'\nfloating\n"), "line 3 of the pins: a key without a value"),
-        ("one\ntwo\nthree\nfour\nfive\n".to_owned(), "lines 1, 2, 3 and 2 more of the pins: a key without a value"),
+        (format!("[service.a]\nimage = '{TWO}'\nfloating\n"), "line 3 of the pins: a key has no value"),
+        ("one\ntwo\nthree\nfour\nfive\n".to_owned(), "lines 1, 2, 3 and 2 more of the pins: a key has no value"),
         (format!("[node.a]\nimage = '{TWO}'\n"), "did you mean `[service.a]`?"),
     ] {
         for verb in ["check shop", "apply shop --ack"] {
