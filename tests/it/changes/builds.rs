@@ -288,7 +288,7 @@ fn a_local_build_stays_in_a_restart_and_does_not_leave_its_node_unasked() {
     stack.build(&image("other"), 3);
     for tag in ["dev", "other"] {
         let said = stack.deploy_on(&image(tag), "node.role == manager", &[]).exit(3);
-        assert!(said.has("may start on other nodes") && !said.has("the only node"), "{said:?}");
+        assert!(said.has("lets tasks start on other nodes") && !said.has("the only node"), "{said:?}");
         stack.deploy_on(&image(tag), "node.role == manager", &["--unverified", "--dry-run", "--exit-code"]).exit(7);
     }
 }

@@ -109,7 +109,7 @@ fn a_bad_build_reaches_one_replica_and_a_missing_layer_none() {
     let said = shop.apply(&good, &["--canary", "1", "--pull-first", "--probe", "tcp://:8080"]).exit(5);
     assert!(said.out.contains("connects      connects"), "{said:?}");
     wait_for("the row", 10, || {
-        lab.program(3).run(&["status", &shop.group().name]).out.contains("held, 1 of 6 new").then_some(())
+        lab.program(3).run(&["status", &shop.group().name]).has("held, 1 of 6 tasks updated").then_some(())
     });
     let said = shop.program.run(&["resume", &shop.change(), "--continue", "--settle", "1"]).exit(0);
     assert!(said.out.contains("stayed up for 1 s; health check passed, probe tcp://:8080 passed"), "{said:?}");

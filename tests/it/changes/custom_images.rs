@@ -148,7 +148,7 @@ fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
     let units = plan["units"].as_array().unwrap();
     assert!(units.len() == 3 && units.iter().all(|unit| unit["action"] == "none"), "{units:#?}");
     let why = units[0]["reasons"][0].as_str().unwrap();
-    assert!(why.starts_with("by the group's pin: the manifest's image for 17.9_5 (file "), "{why}");
+    assert!(why.starts_with("set by the group's pin: the manifest's image for 17.9_5 (file "), "{why}");
     let file = script.body(Some(&image), None);
     let found = script.found(&["--pins", &file], 0);
     assert_eq!(heavy(&found), Vec::<&String>::new());
@@ -265,7 +265,10 @@ fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let told = run(&["check", &group.name, "--unpin", "web"]);
     let falls = told["findings"].as_array().unwrap().iter().find(|finding| finding["code"] == "falls-back").unwrap();
     let message = falls["message"].as_str().unwrap();
-    assert!(message.starts_with(&format!("its pin is cleared: keeps what it runs, {}", new.pinned())), "{message}");
+    assert!(
+        message.starts_with(&format!("the pin is cleared: the service keeps running {}", new.pinned())),
+        "{message}"
+    );
     assert_eq!(run(&["apply", &group.name, "--unpin", "web"])["outcome"], "done");
     assert_eq!((group.specs(), group.tasks()), (specs, tasks));
 }

@@ -163,7 +163,7 @@ fn a_db_node_of_pgedge_keeps_its_primary_if_the_server_cannot_start() {
     stack.tool("write", &[]);
     let (database, image) = (format!("{}-db", stack.name), stack.images["no-start"].as_str().unwrap());
     let said = lab.program(1).run(&["apply", &database, "--pin", image, "--ack", "--stuck", "25"]).exit(1);
-    assert!(said.has("PostgreSQL does not run"), "{said:#?}");
+    assert!(said.has("PostgreSQL is not running"), "{said:#?}");
     stack.is_unharmed(0, &said);
 }
 
@@ -179,7 +179,7 @@ fn a_db_node_of_pgedge_is_rolled_back_with_its_former_primary_first() {
     let is_down = |member: &str| {
         let status = program.run(&["status", &database, "--ask", "--json"]).json();
         let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == member).unwrap().clone();
-        (row["running"] == 1 && row["database"]["text"] == "PostgreSQL does not run").then_some(())
+        (row["running"] == 1 && row["database"]["text"] == "PostgreSQL is not running").then_some(())
     };
     // The primary takes writes while its replicas are down.
     for member in [1, 3, 2].map(|member| format!("{}_pg-{member}", stack.name)) {

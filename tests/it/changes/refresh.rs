@@ -95,7 +95,7 @@ fn four_nights() {
     let first = fleet.run().exit(1);
     assert_eq!(fleet.patches(), "1100 1000 0001");
     for words in
-        ["3 updated, 2 rolled back", "manifest for linux/amd64 is missing", "pinnace.update=hold", "asks for 3d"]
+        ["3 updated, 2 rolled back", "manifest for linux/amd64 is missing", "pinnace.update=hold", "requires 3d"]
     {
         assert!(first.has(words), "no `{words}` in {first:?}");
     }
@@ -129,6 +129,6 @@ fn four_nights() {
     wait_for("the first write of the blog's update", 120, || (engine.image(cron) == blog.pinned()).then_some(()));
     assert!(std::process::Command::new("kill").args(["-9", &killed.pid().to_string()]).status().unwrap().success());
     killed.reap();
-    assert!(fleet.run().exit(0).err.contains("of an earlier refresh has not ended"));
+    assert!(fleet.run().exit(0).err.contains("from an earlier refresh is unfinished"));
     assert_eq!(fleet.patches(), "3322 1300 3301");
 }

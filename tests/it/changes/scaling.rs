@@ -72,7 +72,7 @@ fn not_during_a_paused_rollout() {
     let before = group.specs();
     for count in [1, 5] {
         let refused = lab.program(1).run(&["scale", &format!("{service}={count}"), "--ack"]).exit(1);
-        assert!(refused.out.contains("its rollout is paused"), "{}", refused.out);
+        assert!(refused.out.contains("the rollout is paused"), "{}", refused.out);
     }
     assert_eq!(group.specs(), before);
     // The image's way back ends the rollout; then it can be scaled.
@@ -93,7 +93,7 @@ fn a_database_instance_stops_and_starts_and_never_has_two_tasks() {
     group.wait_until_up();
     let (service, before) = (&group.services[0], group.specs());
     let scale = |count: &str| lab.program(1).run(&["scale", &format!("{service}={count}"), "--ack", "--settle", "1"]);
-    assert!(scale("2").exit(1).has("two database servers on one data directory destroy it"));
+    assert!(scale("2").exit(1).has("two database servers on one data directory corrupt the data"));
     scale("0").exit(0);
     assert!(group.tasks()[0].is_empty());
     scale("start").exit(0);

@@ -59,7 +59,7 @@ fn drift_by_docker_service_update_is_flagged() {
     terminal.wait("the mark", SOON, |text| text.contains("  drift "));
     let said = program.run(&["check", &group.text]);
     assert!(
-        said.out.contains("pinned to 1, runs 2: changed by another tool, maybe the pgEdge control plane"),
+        said.has("pinned to 1, but runs 2: changed by another tool, possibly the pgEdge control plane"),
         "{said:?}"
     );
     program.run(&["apply", &group.text, "--drift", "--settle", "0", "--json"]).exit(0);
@@ -134,7 +134,7 @@ fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
     docker(&lab, &format!("docker --config {} service update -d --with-registry-auth {service}", config.display()));
     apply(&second.text, &["--ack"]).exit(1);
     let said = apply(&second.text, &["--dry-run"]);
-    assert!(said.has("warning stored-login") && said.has("pinnace last sent some on 20"), "{said:?}");
+    assert!(said.has("warning stored-login") && said.has("pinnace last sent credentials on 20"), "{said:?}");
     let said = apply(&second.text, &["--ack", "--send-credentials", "--verbose"]).exit(0);
     assert!(!said.out.contains("stored-login"), "{said:?}");
 }

@@ -27,7 +27,7 @@ fn a_leader_that_is_cut_off_says_so() {
     let write = std::thread::spawn(move || {
         engine.ask("POST", "/configs/create", r#"{"Name":"cut-off","Data":"eA==","Labels":{}}"#)
     });
-    let statement = format!("node-{leader} does not reach the managers {}", others.join(", "));
+    let statement = format!("node-{leader} cannot reach the managers {}", others.join(", "));
     wait_for("the state on the screen", 12, || {
         // The engine notices it after 2 s, and no event says so.
         terminal.press("\u{12}");
@@ -35,12 +35,13 @@ fn a_leader_that_is_cut_off_says_so() {
         terminal.text().contains(&statement).then_some(())
     });
     let text = terminal.text();
-    assert!(text.contains("ask another manager") && text.contains(&format!("{} (10.", others[0])), "{text}");
+    assert!(text.contains("connect to another manager") && text.contains(&format!("{} (10.", others[0])), "{text}");
     assert!(text.contains(&group.name), "the last picture stays:\n{text}");
     let status = lab.program(leader).run(&["status"]);
     // On a slow machine the leader has given up its office by now.
-    let is_said = status.err.contains(&statement) || status.err.contains("this manager has no leader");
-    assert!(is_said && status.err.contains("ask another manager") && status.err.contains("10."), "{status:?}");
+    let is_said = status.err.contains(&statement) || status.err.contains("this manager sees no leader");
+    let has_advice = ["connect to another manager", "try another manager"].iter().any(|hint| status.err.contains(hint));
+    assert!(is_said && has_advice && status.err.contains("10."), "{status:?}");
     let (code, body) = write.join().unwrap();
     assert_eq!(code, 500, "{body}");
 

@@ -31,7 +31,7 @@ fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named(
     let search = |args: &[&str]| {
         let said = program.run(&[&["where", "--json", "--context", "lab", "--context", "off"], args].concat()).exit(4);
         let answer = said.json();
-        assert!(answer["clusters"][1]["error"].as_str().unwrap().contains("nothing listens"), "{answer}");
+        assert!(answer["clusters"][1]["error"].as_str().unwrap().contains("nothing is listening"), "{answer}");
         found(&answer)
     };
     let running = [("running".to_owned(), service.clone())];
@@ -71,6 +71,7 @@ fn a_package_of_one_platform_is_found_and_a_platform_without_a_list_is_named() {
     let said = search("openssl@3.0.16");
     assert!(said.contains(&group.services[0]) && said.contains("openssl 3.0.16 on linux/arm64"), "{said}");
     let said = search("zlib");
-    let unknown = format!("not known for {}: it has no list of its packages (SBOM) for linux/s390x", group.services[0]);
+    let unknown =
+        format!("could not check {}: the image has no package list (SBOM) for linux/s390x", group.services[0]);
     assert!(said.contains(&unknown), "{said}");
 }

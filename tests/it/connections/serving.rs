@@ -36,7 +36,7 @@ fn an_address_in_an_error_is_a_task_or_belongs_to_none() {
         |words: &str| wait_for(words, 60, || lab.program(1).run(&["why", &client.name]).has(words).then_some(()));
     says(&format!("→ {} on node-", server.services[0]));
     drop(server);
-    says(&format!("no service or running task in its network has the address {ip}"));
+    says(&format!("no service or running task on its networks has the address {ip}"));
 }
 
 #[test]

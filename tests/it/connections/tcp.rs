@@ -14,6 +14,10 @@ const PLAIN: usize = 2;
 /// The node whose engine has a certificate that has expired.
 const EXPIRED: usize = 3;
 
+/// What pinnace says if an engine refuses the client's certificate. Older engines do not tell the reason.
+const REFUSED: &str = "the client certificate is missing, or the daemon refuses it";
+const UNKNOWN_CA: [&str; 2] = ["the daemon does not trust the CA that signed the client certificate", REFUSED];
+
 /// Returns the command line that starts the program in a node's network namespace.
 fn beside(lab: &Lab, node: usize) -> Vec<String> {
     let id = lab.folder.file_name().unwrap().to_str().unwrap().trim_start_matches("pinnace-lab-");
@@ -60,19 +64,19 @@ fn status(lab: &Lab, node: usize, client: &str) -> Said {
 fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
     let lab = Lab::get();
     assert!(status(&lab, WITH_TLS, "operator").out.contains("All 3 nodes are ready"));
-    let refused = "the engine refuses this client's certificate";
-    for (node, client, why, hint) in [
-        (WITH_TLS, "stranger", refused, "cert.pem and key.pem"),
-        (WITH_TLS, "expired", refused, "cert.pem and key.pem"),
-        (EXPIRED, "operator", "the engine's certificate has expired", "renew the certificate on the engine's host"),
+    for (node, client, reasons, hint) in [
+        (WITH_TLS, "stranger", &UNKNOWN_CA[..], "cert.pem and key.pem"),
+        (WITH_TLS, "expired", &["the client certificate has expired", REFUSED], "cert.pem and key.pem"),
+        (EXPIRED, "operator", &["the daemon's certificate has expired"], "renew the certificate on the Docker host"),
     ] {
         let said = status(&lab, node, client).exit(4);
-        assert!(said.err.contains(why) && said.err.contains(hint), "{client} at node {node}:\n{}", said.err);
+        let names_reason = |text: &str| reasons.iter().any(|reason| text.contains(reason));
+        assert!(names_reason(&said.err) && said.err.contains(hint), "{client} at node {node}:\n{}", said.err);
         let command = beside(&lab, node);
         let (mut terminal, _folder) = Terminal::console_by(&command, &engine(&lab, node, client), (100, 30), "");
         let within = std::time::Duration::from_secs(10);
         let has_reason =
-            |text: &str| text.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ").contains(why);
+            |text: &str| names_reason(&text.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" "));
         terminal.wait("the reason on the screen", within, has_reason);
         terminal.press("\u{3}");
         terminal.end(within);
@@ -102,5 +106,5 @@ fn the_contexts_that_docker_made_are_read_with_their_certificates() {
         assert!(of(name)["output"]["services"].as_array().is_some_and(|all| !all.is_empty()), "{}", of(name));
     }
     let refused = program.run(&["status", "--context", "stranger"]).exit(4);
-    assert!(refused.err.contains("refuses this client's certificate"), "{refused:?}");
+    assert!(UNKNOWN_CA.iter().any(|reason| refused.err.contains(reason)), "{refused:?}");
 }

@@ -102,7 +102,7 @@ fn a_lost_node_and_a_missing_image_are_named_and_leave_no_sampler() {
 
     program.configure("config.toml", &format!("probe_image = '{}/usage/missing:1'\n", lab.registry));
     let reasons = not_measured(&program);
-    assert!(reasons[0].as_str().unwrap().contains("another BusyBox as `probe_image`"), "{reasons:?}");
+    assert!(reasons[0].as_str().unwrap().contains("set `probe_image` to another BusyBox image"), "{reasons:?}");
     program.run(&["journal", "check"]).exit(0);
     wait_for("the end of the samplers", 60, || (sampler_containers(lab) == 0).then_some(()));
     drop(group);

@@ -87,7 +87,7 @@ fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
         wait_for("a finished unit", 60, || {
             let text = console.text();
             assert_eq!(long_ages(&text), Vec::<&str>::new(), "before {units}:\n{text}");
-            assert!(!text.contains("unresponsive"), "before {units}:\n{text}");
+            assert!(!text.contains("unresponsive") && !text.contains("is not responding"), "before {units}:\n{text}");
             group.tickets().first().is_some_and(|ticket| ticket.1.starts_with(units)).then_some(())
         });
         set(folder.path(), ahead);

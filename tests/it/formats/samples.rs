@@ -107,7 +107,7 @@ fn a_record_of_a_revision() {
 
 #[test]
 fn records_about_databases() {
-    for (text, prelude) in [(PATRONI, "switch the primary over from pg-2"), (DELEGATED, "control plane's spec: ")] {
+    for (text, prelude) in [(PATRONI, "switch over from pg-2 to a replica"), (DELEGATED, "control plane's spec: ")] {
         let written = config(text);
         let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
         assert!(record.plan.prelude(2).concat().starts_with(prelude) && !is_newer(&record));
@@ -175,7 +175,7 @@ fn format_4_has_the_gates_of_clusters() {
         (labelled.steps[0].gates.len(), labelled.steps[0].labelled_members().next().unwrap().cluster.len()),
         (2, 3)
     );
-    assert!(read(STARTED).prelude(1).concat().contains("leads again"));
+    assert!(read(STARTED).prelude(1).concat().contains("is the primary again"));
 }
 
 #[test]

@@ -36,14 +36,14 @@ fn a_context_chooses_a_swarm_of_the_demo_and_never_another() {
 
     for option in ["--context default", "--host unix:///nowhere"] {
         let printed = in_shell(&[], &format!("pinnace {option} status; echo ended with $?"));
-        assert!(printed.contains("this is the demo's shell") && printed.contains("ended with 2"), "{printed}");
+        assert!(printed.contains("this is a demo shell") && printed.contains("ended with 2"), "{printed}");
     }
 }
 
 #[test]
 fn a_second_shell_is_not_opened_inside_the_first() {
     let printed = in_shell(&[], "pinnace demo --shell; echo ended with $?");
-    assert!(printed.contains("the demo's shell already") && printed.contains("ended with 2"), "{printed}");
+    assert!(printed.contains("already in a demo shell") && printed.contains("ended with 2"), "{printed}");
 }
 
 #[test]

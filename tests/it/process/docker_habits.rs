@@ -55,7 +55,8 @@ fn lists_spend_few_of_the_pulls_that_a_registry_counts() {
         let head = std::io::read_to_string(stream).unwrap();
         head.split_once("ratelimit-remaining: ").unwrap().1.split(';').next().unwrap().parse::<u64>().unwrap()
     };
-    for (verb, said) in [("inspect $A:1 --tags", "`--details` takes 30"), ("history shop_a", "has now, and had before")]
+    for (verb, said) in
+        [("inspect $A:1 --tags", "`--details` looks up 30"), ("history shop_a", "Current and earlier versions of")]
     {
         let before = left();
         machine.says(&format!("pinnace --read-only {verb}"), 0, said);
@@ -86,7 +87,7 @@ fn docker_runs_it_as_a_plugin_with_its_context() {
     machine.says("docker --config own --help", 0, "pinnace*");
     machine.says("docker --config own pinnace status shop", 0, "shop_a");
     machine.says("docker --config own pinnace status --help", 0, "--json");
-    machine.says("docker --config own pinnace status nosuch", 2, "no group");
+    machine.says("docker --config own pinnace status nosuch", 2, "no stack or service");
     let (name, host) = (&group.name, lab.socket(3));
     assert_eq!(machine.json(&format!("docker --config own -c lab pinnace status {name} --json"))["cluster"], "lab");
     machine.says(

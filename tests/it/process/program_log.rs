@@ -30,9 +30,6 @@ fn a_log_that_cannot_be_written_is_reported_once_and_harms_nothing() {
     let without = program.run(&["status"]).exit(4);
     let said = program.run(&["status", "--log", "/nosuch/program.log"]).exit(4);
     let (warnings, rest): (Vec<&str>, Vec<&str>) = said.err.lines().partition(|line| line.starts_with("warning: "));
-    assert_eq!(
-        warnings,
-        ["warning: the log /nosuch/program.log cannot be written: No such file or directory (os error 2)"]
-    );
+    assert_eq!(warnings, ["warning: cannot write the log /nosuch/program.log: No such file or directory (os error 2)"]);
     assert_eq!(rest, without.err.lines().collect::<Vec<_>>());
 }

@@ -53,7 +53,7 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
     for (way, program, flags) in ways {
         for verb in [SCALE, &["record", "--follow"]] {
             let said = program.run(&[verb, &flags].concat());
-            assert!(said.code == Some(3) && said.err.contains("is read-only here"), "{way}: {said:?}");
+            assert!(said.code == Some(3) && said.err.contains("is set to read-only"), "{way}: {said:?}");
         }
         assert!(!proxy.calls().iter().any(Call::is_write), "{way}: {:?}", proxy.calls());
     }
@@ -62,6 +62,6 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
         assert!(other.err.contains("belongs to a different swarm"), "{other:?}");
     }
     let said = operator(&format!("{down}{}", guard("test*"))).run(SCALE).exit(0);
-    assert!(said.err.contains("guarded cluster prod-eu does not answer"), "{said:?}");
+    assert!(said.err.contains("guarded cluster prod-eu is not responding"), "{said:?}");
     assert!(proxy.calls().iter().any(Call::landed), "guards of other clusters forbid nothing");
 }

@@ -53,13 +53,13 @@ fn each_kind_gives_the_same_result_however_it_was_saved() {
             "c.toml:3:1: unknown key",
         ),
         (".config/pinnace/keymaps/mine.toml", "inherits = \"vim\"\n".to_owned(), "keys --keymap mine", "ACTION"),
-        (".config/pinnace/themes/mine.toml", "inherits = \"day\"\n".to_owned(), "config check", "no mistakes"),
+        (".config/pinnace/themes/mine.toml", "inherits = \"day\"\n".to_owned(), "config check", "no errors"),
         ("k.toml", "platforms = [\"linux/amd64\"]\n".to_owned(), "inspect $A:1 --contract k.toml", "CONTRACT"),
         (
             "versions.json",
             include_str!("../../compatibility/config/versions.json").to_owned(),
             "--config manifest.toml config check",
-            "no mistakes",
+            "no errors",
         ),
         (&meta, context, "-c near status shop_a", "shop_a"),
         (
@@ -74,7 +74,12 @@ fn each_kind_gives_the_same_result_however_it_was_saved() {
             "sim --socket w.sock --scenario w.toml",
             "nosuch",
         ),
-        ("r.cast", "{\"version\": 2, \"width\": 80, \"height\": 24}\n".to_owned(), "replay r.cast", "it has no frames"),
+        (
+            "r.cast",
+            "{\"version\": 2, \"width\": 80, \"height\": 24}\n".to_owned(),
+            "replay r.cast",
+            "the recording has no frames",
+        ),
     ];
     for (file, text, command, expected) in cases {
         let line =
@@ -94,10 +99,14 @@ fn another_kind_of_file_given_as_pins_is_named() {
     let machine = Machine::start();
     for (bytes, code, expected) in [
         (&b"version: '3.8'\nservices:  # all\n  a:\n    image: app:2\n"[..], 1, "this is a stack file"),
-        (b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n\r\n{}", 1, "this is an HTTP answer"),
+        (b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n\r\n{}", 1, "this is an HTTP response"),
         (b"<!DOCTYPE html>\n<html></html>", 1, "this is a web page"),
-        (b"{\"name\": \"not_found\", \"message\": \"no such database\"}", 2, "HTTP answer, not pins: no such database"),
-        (b"\n# gr\xfcn\n", 2, "not UTF-8 text in line 2"),
+        (
+            b"{\"name\": \"not_found\", \"message\": \"no such database\"}",
+            2,
+            "HTTP error response, not a spec: no such database",
+        ),
+        (b"\n# gr\xfcn\n", 2, "line 2 is not valid UTF-8"),
         (b"[service.a]\nimage = \"app:1\"\nfloating", 1, "line 3"),
     ] {
         machine.write("p", bytes);
@@ -131,7 +140,7 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
     // The form that takes most memory for its size.
     let objects = usize::try_from(FileKind::Plan.limit()).unwrap() / 7 - 1;
     machine.write("full.plan", format!("[{}0]", "{\"\":0},".repeat(objects)));
-    machine.says("ulimit -v 2000000; pinnace apply full.plan", 2, "it is not a saved plan");
+    machine.says("ulimit -v 2000000; pinnace apply full.plan", 2, "the file is not a saved plan");
 }
 
 #[test]

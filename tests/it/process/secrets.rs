@@ -409,9 +409,8 @@ fn an_error_does_not_repeat_the_secrets_of_an_address() {
         &["plan", "shop_a", "--json", "--pin", "ci:hidden@shop.example/app:1"],
     ] {
         let said = program.run(args);
-        assert!(
-            said.err.contains("shop.example") && !said.err.contains("hid") && !said.err.contains("den"),
-            "{said:?}"
-        );
+        // This word of the messages contains a part of the password.
+        let err = said.err.replace("credentials", "");
+        assert!(err.contains("shop.example") && !err.contains("hid") && !err.contains("den"), "{said:?}");
     }
 }

@@ -60,7 +60,7 @@ fn a_change_runs_to_its_end_without_its_output() {
     let machine = Machine::start();
     let scale = "$0 scale shop_a=-1 shop_b=-1 --settle 0";
     let (code, said) = machine.run(scale, full_disk());
-    assert!(code == Some(6) && said.contains("ran without its output: done"), "{said}");
+    assert!(code == Some(6) && said.contains("could not be written; outcome: done"), "{said}");
     assert_eq!(machine.replicas(), [Some(2); 2]);
     assert_eq!(machine.run(scale, closed_pipe()), (Some(0), String::new()));
     assert_eq!(machine.replicas(), [Some(1); 2]);

@@ -18,8 +18,8 @@ fn a_service_stands_for_itself_alone_by_any_of_its_names() {
             "{name}"
         );
     }
-    machine.says("pinnace plan shop_a --pin b=$A:2", 2, "`b` is not only shop_a");
-    machine.says("pinnace plan shop_a --pins - </dev/null", 2, "name the group, stack/shop");
+    machine.says("pinnace plan shop_a --pin b=$A:2", 2, "`b` matches services outside shop_a");
+    machine.says("pinnace plan shop_a --pins - </dev/null", 2, "specify stack/shop instead of the service");
     machine.says("pinnace check shop_a --pin $A:nosuch", 1, "image-not-found");
     machine.says(&format!("pinnace apply shop --pin A=$A:2 --pin {id}=$A:2 --pin b=$A:3 --settle 0s"), 0, "Done in");
     machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --stuck 2m --ack", 0, "Update shop_b to");
@@ -51,10 +51,10 @@ fn an_image_is_taken_as_it_is_printed() {
     }
     machine.says("pinnace rollback shop_a --to app:1 --dry-run", 0, "Roll back shop_a to app:1");
     machine.says(&format!("pinnace rollback shop_a --to 3@{} --dry-run", &digest[..8]), 1, "no-way-back");
-    machine.says("pinnace plan shop_a --pin $A:1@0123abcd", 2, "write the whole digest");
+    machine.says("pinnace plan shop_a --pin $A:1@0123abcd", 2, "give the full digest");
     machine.says("pinnace plan shop_a --pin https://$A:2", 1, "`https://` is not part of an image reference");
     machine.says("pinnace inspect \"'$A:2'\"", 2, "the quotes are not part");
-    machine.says(&format!("pinnace inspect sha256:{digest}"), 1, "the id of an image is in no registry");
+    machine.says(&format!("pinnace inspect sha256:{digest}"), 1, "an image ID cannot be looked up in a registry");
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn hints_run_as_they_are_printed() {
         );
     }
     machine.says("pinnace apply myplan --settle 0", 0, "Done in");
-    machine.says("pinnace apply myplan", 3, "plan again with the command that saved it");
+    machine.says("pinnace apply myplan", 3, "run the command that saved the plan again");
     machine.says("pinnace apply nosuch.plan", 2, "cannot read nosuch.plan");
     let failed =
         machine.says("pinnace apply odd --pin $A:crashes --settle 2 --on-failure stop --ack", 5, "is partly applied");

@@ -141,7 +141,7 @@ fn a_self_signed_certificate_and_a_client_certificate() {
     company.must("openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout client.key -subj /CN=jo -out client.csr");
     company.must("openssl x509 -req -in client.csr -CA clients.crt -CAkey clients.key -days 2 -out client.cert");
     let closed = company.cache("closed", &lab, &TLS.replace('}', ", clientcas: [clients.crt]}"));
-    check(&company, &closed, "server.crt", Some("it wants a client certificate"));
+    check(&company, &closed, "server.crt", Some("it requires a trusted client certificate"));
     check(&company, &closed, "server.crt client.cert client.key", None);
 }
 
@@ -219,7 +219,7 @@ fn credentials_come_from_the_variable_before_the_file() {
         company
             .run(&format!("DOCKER_AUTH_CONFIG=x {inspect}"))
             .1
-            .contains("DOCKER_AUTH_CONFIG is not Docker's configuration")
+            .contains("DOCKER_AUTH_CONFIG is not a valid Docker configuration")
     );
     company.must(&format!("mkdir .docker; echo '{wrong}' >.docker/config.json"));
     assert!(company.run(&inspect).1.contains("refuses the credentials"));

@@ -135,12 +135,12 @@ async fn an_extension_image_keeps_its_contract_and_broken_ones_do_not() {
     for (tag, rule, message) in [
         ("good", "", ""),
         ("zstd", "", ""),
-        ("amd-only", "platform", "it is not built for linux/arm64"),
-        ("starts", "command", "it has a command, `sh`, but should have none"),
+        ("amd-only", "platform", "the image is not built for linux/arm64"),
+        ("starts", "command", "the image has a command, `sh`, but should have none"),
         ("unlabelled", "label", "the label org.opencontainers.image.licenses is missing"),
-        ("no-library", "file-required", "it has no file `/lib/*.so`"),
-        ("more", "file-only", "it has `/bin/sh`, but should have only"),
-        ("large", "size", "its layers have 11"),
+        ("no-library", "file-required", "the image has no file `/lib/*.so`"),
+        ("more", "file-only", "the image has `/bin/sh`, but should have only"),
+        ("large", "size", "the layers total 11"),
     ] {
         for engine in [true, false] {
             let reference = reference(&format!("x-ext:{tag}"));
@@ -198,7 +198,7 @@ async fn what_cannot_be_told_ends_with_its_reason() {
     for (args, code, err) in [
         (vec![reference("x-ext:none")], 1, "r.example:5000 has no `none` of `x-ext`"),
         (vec!["nowhere.example/x:1".to_owned()], 1, "nowhere.example cannot be reached"),
-        (vec!["r.example:5000/X".to_owned()], 2, "see character 16: a repository name is lower case"),
+        (vec!["r.example:5000/X".to_owned()], 2, "(at character 16): a repository name must be lower case"),
         (vec![good.clone(), "--platform".into(), "linux/s390x".into()], 1, "is not built for linux/s390x"),
         (vec![good.clone(), "--platform".into(), "arm64".into()], 2, "`arm64` is not a platform"),
         (vec![good.clone(), "--contract".into(), "none".into()], 2, "unknown contract `none`"),
@@ -214,7 +214,7 @@ async fn what_cannot_be_told_ends_with_its_reason() {
     }
     let said = inspect(&sim, &[&good, "--contract", &mine, "--platform", "linux/arm64"], true).await;
     assert_eq!(said.code, 1);
-    assert!(said.out.contains("file-forbidden  it has `/lib/x.so`: forbidden by `/lib/**`"), "{}", said.out);
+    assert!(said.out.contains("file-forbidden  the image has `/lib/x.so`: forbidden by `/lib/**`"), "{}", said.out);
     assert_eq!(said.err.lines().count(), 1, "one platform's layers are read: {}", said.err);
 }
 
@@ -258,7 +258,7 @@ async fn without_any_engine_the_program_asks_the_registry() {
         (&host, &["--contract", "cnpg-extension"][..], "", 0, "kept  all rules"),
         // A context that no longer exists counts as no engine.
         (&host, &["--contract", "cnpg-extension"], "gone", 0, "kept  all rules"),
-        (&host, &["--contract", "mine"], "", 1, "it is not built for linux/s390x"),
+        (&host, &["--contract", "mine"], "", 1, "the image is not built for linux/s390x"),
         (&host, &["--context", "gone"], "", 2, "gone"),
         (&other, &[], "", 1, hint.as_str()),
         (&other, &["--plain-http", &other], "", 0, "OCI index of 2 images"),

@@ -77,11 +77,11 @@ impl Signing {
     fn refuses_each_forgery(&self, as_bundle: bool) {
         let digest = |tag: &str| self.image(&format!("{tag}-{as_bundle}"), &[]).digest;
         let [good, other, copied, attested] = ["good", "other", "copied", "attested"].map(digest);
-        self.told(&good, "why", "has none");
+        self.told(&good, "why", "has no signature");
         self.cosign("sign", "ours", &good, as_bundle);
         self.told(&good, "signer", "ours.pub");
         self.cosign("sign", "other", &other, as_bundle);
-        self.told(&other, "why", "not by the key");
+        self.told(&other, "why", "does not match the key");
         // Another signer's signature hides no good one in the other form.
         self.cosign("sign", "ours", &other, !as_bundle);
         self.told(&other, "signer", "ours.pub");
@@ -90,11 +90,11 @@ impl Signing {
         self.told(&copied, "why", "another digest");
         let scan = self.program.file("{\"scan\": \"failed\"}");
         self.cosign(&format!("attest --type custom --predicate {scan}"), "ours", &attested, as_bundle);
-        self.told(&attested, "why", if as_bundle { "an attestation is not a signature" } else { "has none" });
+        self.told(&attested, "why", if as_bundle { "an attestation is not a signature" } else { "has no signature" });
         let [first, second] = ["first", "second"].map(|tag| self.index(&format!("{tag}-{as_bundle}")));
         for (signed, asked) in [(first.0, first.1), (second.1, second.0)] {
             self.cosign("sign", "ours", &signed, as_bundle);
-            self.told(&asked, "why", "has none");
+            self.told(&asked, "why", "has no signature");
         }
     }
 
@@ -137,10 +137,10 @@ fn a_keyless_signature_needs_its_identity_issuer_authority_and_log() {
         for (rule, digest, field, expected) in [
             (rule(WORKFLOW, ISSUER), &good, "signer", WORKFLOW),
             (rule("https://ci.example/acme/*", ISSUER), &good, "signer", WORKFLOW),
-            (rule("https://ci.example/acme/", ISSUER), &good, "why", "it is signed by"),
-            (rule(WORKFLOW, "https://other.example"), &good, "why", "does not hold"),
-            (rule(WORKFLOW, ISSUER), &forged, "why", "does not hold"),
-            (format!("identity = '{WORKFLOW}'\nissuer = '{ISSUER}'"), &good, "why", "does not hold"),
+            (rule("https://ci.example/acme/", ISSUER), &good, "why", "the image is signed by"),
+            (rule(WORKFLOW, "https://other.example"), &good, "why", "a signature is not valid"),
+            (rule(WORKFLOW, ISSUER), &forged, "why", "a signature is not valid"),
+            (format!("identity = '{WORKFLOW}'\nissuer = '{ISSUER}'"), &good, "why", "a signature is not valid"),
         ] {
             signing.trust(&rule);
             signing.told(digest, field, expected);

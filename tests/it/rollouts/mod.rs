@@ -198,7 +198,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.press("B");
     terminal.wait("the list", soon, |text| text.contains("nosuch") && text.contains("runs now"));
     terminal.press("\r");
-    terminal.wait("that no row is chosen", soon, |text| text.contains("move to a row"));
+    terminal.wait("that no row is chosen", soon, |text| text.contains("select a row"));
     terminal.press("q");
     terminal.wait("the fleet", soon, |text| text.contains("1 shown"));
     terminal.press("q");

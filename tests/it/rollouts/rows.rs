@@ -49,7 +49,7 @@ const ROW: Row = Row {
     within: 60,
 };
 
-const ENGINE_WENT_BACK: &str = "the engine rolled it back";
+const ENGINE_WENT_BACK: &str = "Docker rolled the service back";
 
 /// A bad new image that pinnace rolls back.
 const BAD: Row = Row { image: "exit:1", outcome: "failed", says: &["(exit 1)"], updates: 2, ..ROW };
@@ -160,8 +160,7 @@ impl Row {
         let is_broken_off = self.says.contains(&ENGINE_WENT_BACK)
             && errors.iter().any(|error| error.ends_with("context canceled"))
             && !said.contains(self.says[0]);
-        let says =
-            if is_broken_off { &["a fault of the engine and not of the image", ENGINE_WENT_BACK] } else { self.says };
+        let says = if is_broken_off { &["a fault of Docker, not of the image", ENGINE_WENT_BACK] } else { self.says };
         for piece in says {
             assert!(said.contains(piece), "{}: no `{piece}` in `{said}`; the tasks say {errors:#?}", self.name);
         }

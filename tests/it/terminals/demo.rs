@@ -195,7 +195,7 @@ fn a_key_counts_that_overtakes_the_news_of_a_larger_window() {
     terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     for (key, shown) in [("h", "╭ History"), (ESCAPE, "╭ Services ")].repeat(5) {
         terminal.resize((59, 15));
-        terminal.wait("the note on the size", SOON, |text| text.contains("this is 59x15"));
+        terminal.wait("the note on the size", SOON, |text| text.contains("this one is 59x15"));
         // It finds the signal and the key at the same moment.
         terminal.signal(Signal::STOP);
         terminal.resize((120, 40));
@@ -249,6 +249,6 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     terminal.choose("quit");
     assert_eq!(terminal.end(3 * SOON), 0);
     let written = terminal.written();
-    let last = written.rsplit("finishing the current step of the change of ").next().unwrap_or_default();
+    let last = written.rsplit("finishing the current step of the change to ").next().unwrap_or_default();
     assert!(last.contains(" ended: done") && !written.contains("pinnace resume"), "{last}");
 }

@@ -79,7 +79,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     pin(&mut terminal, &group, "1", "2");
     // A database uses step mode: the first unit, a question, then the next unit.
     terminal.choose("apply");
-    terminal.wait("the question after the first unit", Duration::from_secs(60), |text| text.contains("C  bring"));
+    terminal.wait("the question after the first unit", Duration::from_secs(60), |text| text.contains("C  set"));
     terminal.press("C");
     // The outcome is written after the last unit; until then leaving asks, and a note reports the end.
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));

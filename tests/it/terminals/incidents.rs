@@ -39,7 +39,7 @@ fn the_footer_alone_finishes_the_change_of_another_manager() {
     let mut reader = Reader::new(terminal);
     reader.choose("history");
     reader.choose("continue");
-    reader.terminal.wait("the question", limit(10), |text| text.contains("Take this change over?"));
+    reader.terminal.wait("the question", limit(10), |text| text.contains("Take over this change?"));
     reader.choose("continue");
     reader.terminal.wait("the outcome", limit(120), |text| text.contains("Done."));
     for service in &group.services {

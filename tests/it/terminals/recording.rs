@@ -43,19 +43,19 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     assert!(shown.screen().contents().contains("IMPACT"), "{last}");
 
     let mut player = start(folder.path(), &["replay", file], (80, 24));
-    player.wait("the player", SOON, |text| text.contains("cut to 80x23"));
+    player.wait("the player", SOON, |text| text.contains("cropped to 80x23"));
     // The recording is so short that its start can be over before anybody looks.
     let mut screen = vt100::Parser::new(24, 80, 0);
     let has_shown_the_start = player.written().split_inclusive('\x1b').any(|piece| {
         screen.process(piece.as_bytes());
         let text = screen.screen().contents();
-        text.contains("playing") && text.contains("120x40 cut to 80x23")
+        text.contains("playing") && text.contains("120x40 cropped to 80x23")
     });
     assert!(has_shown_the_start, "{:?}", player.written());
     for _ in 0..3 {
         player.press("\u{1b}[C");
     }
-    player.wait("the end", SOON, |text| text.contains(" end ") && text.contains("110x35 cut to 80x23"));
+    player.wait("the end", SOON, |text| text.contains(" end ") && text.contains("110x35 cropped to 80x23"));
     player.resize((120, 40));
     let first = last.trim_end();
     player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("preview"));
@@ -87,7 +87,7 @@ fn a_recording_that_was_cut_off_is_played_as_far_as_it_can_be_read() {
     assert_eq!(refused.end(SOON), 2);
     // The message is wrapped after a path of any length.
     let text = refused.text().split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("line 1 is not a recording's header"), "{text}");
+    assert!(text.contains("line 1 is not a valid recording header"), "{text}");
 }
 
 #[test]
@@ -101,14 +101,13 @@ fn a_full_disk_ends_recording_and_log_and_the_console_goes_on() {
     );
     let mut console = start_program("/bin/sh", folder.path(), &["-c", &script], (160, 40));
     // The later notice takes the place of the other one.
-    console.wait("a notice", SOON, |text| {
-        text.contains("the recording ends here: ") || text.contains("cannot be written")
-    });
+    console
+        .wait("a notice", SOON, |text| text.contains("recording stopped: ") || text.contains("cannot write the log"));
     // Until the first key, the cursor moves to the worst service as the lists arrive.
     console.wait("the failing service", SOON, |text| text.contains("R roll back to"));
     console.press("m");
     console.wait("both messages", SOON, |text| {
-        text.contains("recording ends") && text.contains("program.log cannot be written")
+        text.contains("recording stopped") && text.contains("cannot write the log") && text.contains("program.log: ")
     });
     console.press("\u{1b}");
     console.wait("the fleet", SOON, |text| !text.contains("program.log") && text.contains("R roll back to"));

@@ -58,7 +58,7 @@ fn without_a_shell_ctrl_z_does_not_hang_the_terminal() {
     let (mut terminal, _folder) = demo_in((120, 40), &[]);
     terminal.wait("the first screen", SOON, is_shown);
     terminal.press("\u{1a}");
-    terminal.wait("why not", SOON, |text| text.contains("not suspended: no shell here could continue it"));
+    terminal.wait("why not", SOON, |text| text.contains("cannot suspend: there is no shell to resume pinnace from"));
     terminal.press("?");
     terminal.wait("the help", SOON, |text| text.contains("╭ keys"));
 }

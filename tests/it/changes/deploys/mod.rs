@@ -165,7 +165,7 @@ fn rolled_back_by_engine(api: &mut Value) {
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn the_engines_rollback_takes_the_rest_back() {
-    goes_back(rolled_back_by_engine, "the engine rolled it back");
+    goes_back(rolled_back_by_engine, "Docker rolled the service back");
 }
 
 #[test]
@@ -271,5 +271,11 @@ fn the_same_command_finishes_a_deploy_that_was_killed_at_any_write() {
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_missing_docker_program_is_named() {
     let program = Lab::get().program(1).with("PATH", "/nowhere");
-    assert!(program.run(&["deploy", "shop", "-f", "-"]).exit(2).err.contains("needs the `docker` program"));
+    assert!(
+        program
+            .run(&["deploy", "shop", "-f", "-"])
+            .exit(2)
+            .err
+            .contains("needs the Docker CLI, but `docker` is not on the PATH")
+    );
 }

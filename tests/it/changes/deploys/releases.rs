@@ -113,7 +113,7 @@ fn a_private_service_comes_back_only_with_a_login() {
     let refused = lab.program(2).run(&restore).exit(1);
     assert!(refused.has("docker login") && stack.list("services").is_empty(), "{refused:?}");
 
-    assert!(stack.program.run(&restore).exit(0).has("it gets yours"));
+    assert!(stack.program.run(&restore).exit(0).has("the service gets yours"));
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_removed_stack_comes_back_with_its_networks_and_a_key_that_was_saved_by_the_
     let scripts: Vec<&str> = blocks.map(|block| block.split_once("```").unwrap().0).collect();
     shell(scripts[0]);
     shell("docker service rm pinnace-releases");
-    assert!(stack.program.run(&["record"]).exit(0).err.contains("key of the releases is lost"));
+    assert!(stack.program.run(&["record"]).exit(0).err.contains("key for releases is lost"));
     stack.docker(&["rm"]);
     wait_for("the end of the networks", 60, || stack.list("networks").is_empty().then_some(()));
     shell(scripts[1]);

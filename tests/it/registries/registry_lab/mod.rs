@@ -185,7 +185,7 @@ fn a_base_that_moved_on_is_told_by_annotation_and_by_layers() {
     assert!(message.contains(&now) && message.contains(&format!("{path}-os:12")), "{message}");
     let found = checked(&lab.program(1), &group, &by_layers, 0);
     let said: Vec<_> = found.iter().filter(|finding| finding[1] == "base-outdated").collect();
-    assert!(said.iter().any(|finding| finding[2].starts_with("1.0.1 is built on")), "{found:?}");
+    assert!(said.iter().any(|finding| finding[2].starts_with("1.0.1 is based on an older build of")), "{found:?}");
 
     // After a rebuild the images are up to date.
     let again = lab.push(&format!("{path}:1.1.0"), "sleep", &[&oci[..], &["--base", &base.text]].concat());
@@ -194,6 +194,9 @@ fn a_base_that_moved_on_is_told_by_annotation_and_by_layers() {
         let pins = format!("[service.app]\nimage = \"{}\"\nbase = \"{}\"\n", image.text, base.text);
         let found = checked(&lab.program(1), &group, &pins, 0);
         let said: Vec<_> = found.iter().filter(|finding| finding[1] == "base-outdated").collect();
-        assert!(said.iter().all(|finding| finding[2].starts_with("1.0.0 is built on")), "only what runs: {found:?}");
+        assert!(
+            said.iter().all(|finding| finding[2].starts_with("1.0.0 is based on an older build of")),
+            "only what runs: {found:?}"
+        );
     }
 }
