@@ -140,7 +140,7 @@ mod tests {
         assert_eq!(config.theme.name(), "mine");
         let texts: Vec<_> = warnings.iter().map(|warning| (&*warning.file, &*warning.message)).collect();
         let huge = themes.join("huge.toml").display().to_string();
-        assert_eq!(texts, [(&*huge, "cannot read the file: it is larger than 1 MB")]);
+        assert_eq!(texts, [(&*huge, "cannot read the file: the file is larger than 1 MB")]);
         assert!(!config.settings.read_only);
         std::fs::File::create(&main).unwrap().set_len(50_000_000).unwrap();
         assert!(read(Some(&main), None).0.settings.read_only, "it may have said so");

@@ -287,7 +287,11 @@ mod tests {
             ("node update --label-add a=b --label-rm c n2", "node label n2 a=b --rm c"),
         ] {
             let advice = translated(typed).unwrap_err();
-            assert_eq!(advice.split('`').nth(3), Some(format!("pinnace {own}").as_str()), "{advice}");
+            assert_eq!(
+                advice.split_once("hint:").unwrap().1.split('`').nth(1),
+                Some(format!("pinnace {own}").as_str()),
+                "{advice}"
+            );
         }
     }
 

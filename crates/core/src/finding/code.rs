@@ -724,7 +724,7 @@ codes! {
         "A `[[trust]]` rule covers the repository, but the digest has no signature that the rule accepts, or the \
          signatures could not be read. Attestations do not count as signatures. A rollback to an image that the \
          service already had needs no signature.";
-        "image \"ghcr.io/acme/api:2.9\" has no trusted signature: @1f2e3d4c has no signature";
+        "image \"ghcr.io/acme/api:2.9\" is not trusted: @1f2e3d4c has no signature";
         "Sign the digest with `cosign sign`, or correct the rule.";
         "Sigstore, cosign's signature and bundle specifications";
     NotUpdated = "not-updated", "info; error if the registry fails":

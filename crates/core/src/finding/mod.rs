@@ -206,7 +206,7 @@ mod tests {
             });
             gathered(findings.collect()).remove(0).hint.to_string()
         };
-        assert_eq!(hint(&["shop_web"]), "`pinnace redeploy shop_web`");
-        assert_eq!(hint(&["a", "b"]), "`pinnace redeploy SERVICE`");
+        assert_eq!(hint(&["shop_web"]), "`pinnace restart shop_web`");
+        assert_eq!(hint(&["a", "b"]), "`pinnace restart SERVICE`");
     }
 }

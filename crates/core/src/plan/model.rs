@@ -334,7 +334,7 @@ impl Plan {
     /// called so.
     pub fn action_label(&self, step: &Step) -> &'static str {
         match (self.kind, step.action) {
-            (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => "redeploy",
+            (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => "restart",
             (PlanKind::Pin, StepAction::Rollback) => StepAction::Update.label(),
             _ => step.label(),
         }
@@ -347,7 +347,7 @@ impl Plan {
             PlanKind::Rollback if has(Step::undoes_rollback) => "undo rollback, to ",
             PlanKind::Rollback if has(|step| step.action == StepAction::Rollback) => "rollback to ",
             PlanKind::Rollback => "update to ",
-            PlanKind::Redeploy => "redeploy ",
+            PlanKind::Redeploy => "restart ",
             PlanKind::Pin | PlanKind::ExternalDeploy | PlanKind::Scale | PlanKind::Nodes => "",
         }
     }

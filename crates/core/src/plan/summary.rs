@@ -18,7 +18,7 @@ impl Plan {
             let Values { from, to } = step.values(short);
             match step.image() {
                 None => format!("{from} → {to}"),
-                Some(_) if self.kind == PlanKind::Redeploy => format!("redeploy {to}"),
+                Some(_) if self.kind == PlanKind::Redeploy => format!("restart {to}"),
                 Some(image) if image.keeps_image() && !image.undoes_rollback && image.restored_parts().is_some() => {
                     format!("rollback {}", image.restored_parts().unwrap_or_default())
                 }
@@ -106,13 +106,13 @@ impl Plan {
         if self.kind == PlanKind::Nodes { "node" } else { "service" }
     }
 
-    /// Describes a plan that takes no step: `pins only`, or `accept what is back in shop_api`.
+    /// Describes a plan that takes no step: `pins only`, or `accept the redeployed revision of shop_api`.
     pub(crate) fn describe_without_steps(&self) -> String {
         let names: Vec<&str> = self.accepts.iter().map(|acceptance| acceptance.name.as_str()).collect();
         if names.is_empty() {
             return self.ends_hold.as_ref().map_or_else(|| "pins only".to_owned(), super::EndedHold::describe);
         }
-        clean(&format!("accept what is back in {}", join_names(&names, 2)))
+        clean(&format!("accept the redeployed revision of {}", join_names(&names, 2)))
     }
 
     /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.

@@ -337,7 +337,7 @@ mod tests {
             (vec![(new, &running), (new, &running)], new, None),
             (vec![(old, &running), (old, &running)], old, Some("tasks still run 1.6, not 1.7")),
             (vec![(old, &running), (new, &running)], new, Some("the old image 1.6 still runs in 1 of 2 tasks")),
-            (vec![(old, &shutdown), (new, &running)], new, Some("image 1.6 has not stopped")),
+            (vec![(old, &shutdown), (new, &running)], new, Some("the old image 1.6 has not stopped yet")),
         ] {
             let service = sample::service("web", new);
             let mut observed = Vec::new();

@@ -22,7 +22,7 @@ pub fn overtaken(service: &Service, target: &str) -> String {
             format!("another tool set {image}, not from the stack file (`docker service update` or the API)")
         }
         None if service.label(COMPONENT).is_some() => {
-            format!("another tool set {image}, maybe the pgEdge control plane, which manages the service")
+            format!("another tool set {image}, possibly the pgEdge control plane, which manages the service")
         }
         None => format!("another tool set {image}"),
     }

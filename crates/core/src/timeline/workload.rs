@@ -254,7 +254,10 @@ mod tests {
             assert_eq!(server_sign(service, &tasks[0], &tasks, setting).is_some(), is_server, "{tasks:#?}");
         }
         let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
-        assert_eq!(server_sign(&plain, &postgres, &[], setting).as_deref(), Some("it runs PostgreSQL"));
+        assert_eq!(
+            server_sign(&plain, &postgres, &[], setting).as_deref(),
+            Some("the service runs PostgreSQL, so it should keep running")
+        );
         for (starts_other_program, starts_app_server, lived, is_server) in
             [(false, false, 5, true), (true, false, 60, false), (true, true, 60, true), (true, true, 5, false)]
         {

@@ -123,7 +123,7 @@ impl std::fmt::Display for Unavailable {
             Self::NoScaling => "this plan does not change replicas; close the plan first",
             Self::ShownJustNow => "ignored, because the screen has only just changed",
             Self::Stale => "the plan is incomplete or out of date",
-            Self::ReadOnly => "this cluster is read-only here",
+            Self::ReadOnly => "this cluster is set to read-only",
             Self::Unfinished => "the change is unfinished",
             Self::Starting => "the change has not started yet",
             Self::Ended => "the change has ended",

@@ -55,7 +55,7 @@ impl StepStatus {
                 let risk = impact.map(Impact::label).unwrap_or_default();
                 // The title says it for most steps.
                 let action =
-                    Some(plan.action_label(step)).filter(|label| !["update", "rollback", "redeploy"].contains(label));
+                    Some(plan.action_label(step)).filter(|label| !["update", "rollback", "restart"].contains(label));
                 let effect = match step.rolling_note() {
                     Some(_) => "rolling".to_owned(),
                     None if step.node().is_some() => step.describe_effect(),

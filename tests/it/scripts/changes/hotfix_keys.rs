@@ -87,7 +87,7 @@ async fn a_read_only_console_offers_no_edit() {
     assert_eq!(desk.lines().last().unwrap().trim(), "v show value  esc back");
     for key in ["enter", "a", "x"] {
         desk.press(key);
-        assert!(desk.text().contains("this cluster is read-only here"), "{}", desk.text());
+        assert!(desk.text().contains("this cluster is set to read-only"), "{}", desk.text());
     }
 }
 #[tokio::test(start_paused = true)]

@@ -105,10 +105,7 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
         [&own["services"][0]["returned"], &rollback].map(|it| Time::parse(it["at"].as_str().unwrap()).unwrap());
     assert!(one.since(other) + other.since(one) < Duration::from_secs(5), "{own}");
     let text = operator.run(&["status", "shop"]).await.exit(1).out;
-    assert!(
-        text.contains("1.1.0 is deployed again, although ") && text.contains(&format!("m ago: {REASON}")),
-        "{text}"
-    );
+    assert!(text.contains("1.1.0 is back, although ") && text.contains(&format!("m ago: {REASON}")), "{text}");
     operator.run(&["status", "admin"]).await.exit(0);
 
     let spec = swarm.spec("shop_api").await;
@@ -116,7 +113,7 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
     assert_quiet(&swarm).await;
     assert_eq!(swarm.spec("shop_api").await, spec);
     let history = operator.run(&["history", "shop"]).await.out;
-    assert!(history.contains("accept what is back in shop_api"), "{history}");
+    assert!(history.contains("accept the redeployed revision of shop_api"), "{history}");
     assert!(operator.run(&["pins"]).await.out.contains("nothing is pinned"));
     let again = operator.run(&["apply", "shop", "--drift=accept", "--json"]).await.exit(0).json();
     assert_eq!(again["outcome"], "nothing-to-do");
@@ -201,8 +198,7 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         let (mut desk, mut other) = (Desk::open(&operator, size), Desk::open(&swarm.at("node-2"), size));
         desk.wait("a healthy swarm", 10, |text| text.contains("4 services healthy")).await;
         post(&swarm, "1.1.0", &["A=1"]);
-        desk.wait("the row", 3, |text| text.contains("1.1.0 is deployed again, although ") && text.contains(REASON))
-            .await;
+        desk.wait("the row", 3, |text| text.contains("1.1.0 is back, although ") && text.contains(REASON)).await;
         desk.wait("the rollout's end", 60, |text| !text.contains("updating")).await;
         other.wait("the count", 10, |text| text.contains("1 of 4") && text.contains("needs attention")).await;
         desk.run_action(Action::NextTrouble);
@@ -227,11 +223,10 @@ async fn it_is_seen_from_another_cluster_and_found_by_the_filter() {
     let mut desk = Desk::over(&[("eu", &first.given), ("us", &second.given)], (120, 40), "");
     desk.wait("the other cluster", 10, |text| crate::scripts::clusters::all_clusters::is_listed(text, "us", "1")).await;
     desk.run_action(Action::FlatList);
-    desk.wait("its row", 10, |text| text.contains("1.1.0 is deployed again, although ") && !text.contains("shop_web"))
-        .await;
+    desk.wait("its row", 10, |text| text.contains("1.1.0 is back, although ") && !text.contains("shop_web")).await;
     let mut desk = Desk::open(&second, (80, 24));
     desk_at(&mut desk, "state:returned").await;
-    assert!(desk.text().contains("1.1.0 is deployed again, although "), "{}", desk.text());
+    assert!(desk.text().contains("1.1.0 is back, although "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
@@ -286,10 +281,7 @@ async fn a_variable_that_was_rolled_back_is_named_without_its_value() {
     deploy(&swarm, "1.0.0", &["A=1", BAD]).await;
     let back = status(&swarm).await.1["returned"].clone();
     assert_eq!((&back["image"], &back["parts"]), (&Value::Null, &json!(["environment.SIM_BEHAVIOUR"])));
-    assert!(
-        back["text"].as_str().unwrap().starts_with("the change to SIM_BEHAVIOUR is deployed again, although "),
-        "{back}"
-    );
+    assert!(back["text"].as_str().unwrap().starts_with("the change to SIM_BEHAVIOUR is back, although "), "{back}");
     follow(&operator, "rollback").await;
     assert_quiet(&swarm).await;
 
@@ -341,7 +333,7 @@ async fn a_variable_that_is_back_in_a_healthy_service_is_undone_by_its_revision(
     deploy(&swarm, "1.0.0", &["A=2"]).await;
     let said = operator.run(&["status"]).await.exit(1);
     assert!(
-        said.out.contains("the change to A is deployed again, although ") && !said.err.contains("pinnace rollback"),
+        said.out.contains("the change to A is back, although ") && !said.err.contains("pinnace rollback"),
         "{}",
         said.err
     );

@@ -52,7 +52,7 @@ const OTHER_READ_ONLY: &str = "[[guard]]\ncluster = 'other'\nread_only = true\n"
 const STARTS: Refusal = None;
 const IS_READ_ONLY: Refusal = Some(("cluster given is set to read-only", "this cluster is set to read-only"));
 const IS_READ_ONLY_FOR_TAKEOVER: Refusal =
-    Some(("cluster given is set to read-only", "this cluster is read-only here"));
+    Some(("cluster given is set to read-only", "this cluster is set to read-only"));
 const IS_LOCKED: Refusal = Some(("the configuration has an error", "an error in line 2 of the configuration"));
 const NEEDS_NAME: Refusal = Some(("`--ack-cluster given`", "protected: type given,"));
 const IS_MISNAMED: Refusal = Some(("`--ack-cluster given`", "the name of this cluster is given"));

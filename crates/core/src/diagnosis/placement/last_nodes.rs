@@ -205,7 +205,7 @@ mod tests {
             (LABEL, vec![sample::node("a"), down()], "bring b back"),
             ("node.role==manager", vec![drained("a"), down()], "bring b back"),
             ("node.role==manager", vec![drained("a"), drained("b")], "activate b"),
-            (LABEL, vec![sample::node("a"), drained("b")], "b ran the task last"),
+            (LABEL, vec![sample::node("a"), drained("b")], "b last ran the task"),
         ] {
             let found = advice(constraint, nodes, true);
             assert!(found[0].starts_with(first) && found[0].contains("is on that node"), "{found:?}");

@@ -61,7 +61,7 @@ pub struct Returned {
 impl Returned {
     /// Describes it in a sentence, with the time of the rollback in the words of `when`.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
-        format!("{} is deployed again, although {}", self.what, self.decision.describe(when))
+        format!("{} is back, although {}", self.what, self.decision.describe(when))
     }
 
     /// Returns what a plan stores to accept it.

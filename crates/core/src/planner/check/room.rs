@@ -174,7 +174,7 @@ mod tests {
         for (service, paused, order, wanted) in [
             (&with(|_| ()), &[][..], StartFirst, String::new()),
             (&limited, &[], StopFirst, String::new()),
-            (&limited, &[], StartFirst, format!("error: {one} (has the maximum of 1 per node)")),
+            (&limited, &[], StartFirst, format!("error: {one} (already at the limit of 1 per node)")),
             (&port, &[], StopFirst, String::new()),
             (&port, &[], StartFirst, format!("error: {one} (port 80/tcp in use)")),
             (&heavy, &[], StopFirst, String::new()),

@@ -17,7 +17,7 @@ pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithout
         Some(Fact::Failed { why, .. }) => (why.sentence(&image.host, "signatures"), why.hint(&image.host).into()),
         _ => return None,
     };
-    let message = format!("image \"{}\" has no trusted signature: {why}", image.text);
+    let message = format!("image \"{}\" is not trusted: {why}", image.text);
     Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint))
 }
 

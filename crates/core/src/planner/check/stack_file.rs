@@ -198,7 +198,7 @@ mod tests {
             ("image: a\n    labels: {x: 1, x: 2}", "duplicate key `x`"),
             ("image: app:$V-alpine", "write `${V}-alpine`"),
             ("image: app:${V:?must-be set}", "Docker ignores V"),
-            ("image: app:${U:-${V}}", "within the default of U"),
+            ("image: app:${U:-${V}}", "inside the default value of U"),
         ] {
             let why = read(service).unwrap_err();
             assert!(why.contains(cause), "{why}");

@@ -314,7 +314,7 @@ fn noun(plan: &Plan) -> &'static str {
         _ if plan.deploys_file() => "deploy",
         PlanKind::Pin => "update",
         PlanKind::Redeploy if plan.steps.iter().any(Step::finishes_update) => "update",
-        PlanKind::Redeploy => "redeploy",
+        PlanKind::Redeploy => "restart",
         _ => "change",
     }
 }

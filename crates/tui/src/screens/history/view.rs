@@ -142,7 +142,7 @@ fn step_line(entry: &ChangeEntry, at: usize, step: &Step) -> StyledText {
         }
         Some(image) if image.rewrite.is_some() => step.change_lines().join(" · "),
         Some(_) if let Some(parts) = step.parts_alone() => format!("the earlier {parts}"),
-        Some(image) if image.keeps_image() => format!("redeploy {}", short(&image.to.image)),
+        Some(image) if image.keeps_image() => format!("restart {}", short(&image.to.image)),
         Some(image) => {
             let (from, to) = apart(&image.from.image, &image.to.image);
             format!("{from} → {to}")

@@ -25,7 +25,7 @@ async fn the_next_deploy_does_not_undo_a_restore_unasked() {
         deploy(&operator, &json!({ "api": server("3", &[]) }), &["--dry-run", "--exit-code"]).await.exit(7);
         docker_deploy(&swarm, &bad).await;
         pass(60).await;
-        says(&run(&operator, &["status"]).await, &["is deployed again, although"]);
+        says(&run(&operator, &["status"]).await, &["is back, although"]);
     }
 }
 

@@ -246,7 +246,7 @@ mod tests {
         assert_eq!(spec.spec["services"][0]["config"], json!({"pipelines": [{"model": "m", "api_key": "k"}]}));
         assert_eq!((&spec.spec["memory"], &spec.spec["port"]), (&json!("2GiB"), &Value::Null));
         for (pointer, value, why) in [
-            ("/memory", json!("1GiB"), "about 2.1 GB now"),
+            ("/memory", json!("1GiB"), "currently about 2.1 GB"),
             ("/nodes", json!([{"name": "n1"}]), "lacks db node n2"),
             ("/services", json!([]), "lacks service rag"),
             ("/services/0/config/pipelines/0/model", json!("other"), "`model` of service rag"),
