@@ -28,7 +28,7 @@ use crate::out::{Out, Stream};
 
 /// Docker Swarm console: see what broke, roll back, and deploy with a preview
 #[derive(Debug, Parser)]
-#[command(version = env!("PINNACE_VERSION"), about)]
+#[command(version = env!("PINNACE_VERSION"))]
 pub struct Args {
     #[command(flatten)]
     pub common: CommonArgs,

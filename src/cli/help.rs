@@ -365,7 +365,7 @@ mod tests {
         for line in verbs.map(|verb| format!("{} --help", verb.get_name())).chain(["--help".to_owned()]) {
             let text = help(&line);
             assert!(text.split("\n\n").nth(1).unwrap().starts_with("Examples:"), "{text}");
-            assert!(text.lines().count() <= 56 && text.lines().all(|row| row.chars().count() <= 80), "{text}");
+            assert!(text.lines().count() <= 50 && text.lines().all(|row| row.chars().count() <= 80), "{text}");
         }
         assert_eq!(help("node drain -h"), help("node drain --help"));
     }

@@ -47,7 +47,7 @@ pub(super) async fn enable(
             "pinnace has added the service {KEY_SERVICE}, which stores the encryption key and runs no \
          tasks. If you remove this service, all releases are lost."
         ),
-        "If you deploy with another tool, `pinnace wait`, `pinnace record` or an open console stores the \
+        "If you deploy with another tool, `pinnace wait STACK`, `pinnace record` or an open console stores the \
          release once the services work."
             .to_owned(),
     ];

@@ -11,6 +11,7 @@ pub mod log_facts;
 mod model;
 pub mod placement;
 pub mod rejections;
+mod rejoined_nodes;
 mod remedy;
 pub mod running_logs;
 pub mod service_report;

@@ -115,7 +115,7 @@ pub enum ReleaseLoss {
 impl ReleaseLoss {
     pub fn describe(&self) -> String {
         match self {
-            Self::Key => "the encryption key for releases is lost, so releases cannot be read or stored".to_owned(),
+            Self::Key => "the key for releases is lost: none can be read or stored".to_owned(),
             Self::Releases(groups) => {
                 let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
                 clean(&format!("releases of {} were deleted outside pinnace", join_names(&names, 3)))

@@ -191,9 +191,9 @@ impl<'a> OldVersion<'a> {
     fn describe(&self, service: &Service) -> String {
         let (old, new) = apart(self.image, service.image());
         clean(&match (self.serving, self.new) {
-            (0, _) => format!("the old image {old} has not stopped yet"),
+            (0, _) => format!("old image {old} has not stopped yet"),
             (_, 0) => format!("tasks still run {old}, not {new}"),
-            (serving, new) => format!("the old image {old} still runs in {serving} of {} tasks", serving + new),
+            (serving, new) => format!("old image {old} still runs in {serving} of {} tasks", serving + new),
         })
     }
 }
@@ -336,8 +336,8 @@ mod tests {
         for (tasks, image, old_version) in [
             (vec![(new, &running), (new, &running)], new, None),
             (vec![(old, &running), (old, &running)], old, Some("tasks still run 1.6, not 1.7")),
-            (vec![(old, &running), (new, &running)], new, Some("the old image 1.6 still runs in 1 of 2 tasks")),
-            (vec![(old, &shutdown), (new, &running)], new, Some("the old image 1.6 has not stopped yet")),
+            (vec![(old, &running), (new, &running)], new, Some("old image 1.6 still runs in 1 of 2 tasks")),
+            (vec![(old, &shutdown), (new, &running)], new, Some("old image 1.6 has not stopped yet")),
         ] {
             let service = sample::service("web", new);
             let mut observed = Vec::new();

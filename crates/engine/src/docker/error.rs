@@ -234,7 +234,7 @@ impl DockerError {
         } else if self.lost_leader_now() {
             "the managers have just lost their leader, and are electing a new one"
         } else if self.is_no_leader() {
-            "this manager sees no leader: an election is running, quorum is lost, or the manager is cut off"
+            "this manager sees no leader: an election, lost quorum or a network split"
         } else if self.is_unsupported_api() {
             "Docker no longer supports the API version that pinnace uses"
         } else if let Self::Unreachable { address, kind, why, .. } = self {

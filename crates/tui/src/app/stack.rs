@@ -131,10 +131,10 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
         }
         Destination::Node { cluster, id } => {
             let Some(node) = model.clusters[cluster].world.nodes.get(&id) else { return };
-            OpenScreen::Node(NodeScreenState {
-                watched: WatchedNode::new(cluster, node, model.now),
-                scroll: ListState::default(),
-            })
+            // The pane may be showing this node already. Its tasks are then current, and are not read again until the next poll.
+            let shown = state.fleet.node_details.clone().filter(|shown| shown.cluster == cluster && shown.node == id);
+            let watched = shown.unwrap_or_else(|| WatchedNode::new(cluster, node, model.now));
+            OpenScreen::Node(NodeScreenState { watched, scroll: ListState::default() })
         }
         Destination::History { cluster, scope, newest_of } => {
             OpenScreen::History(HistoryState::new(model, cluster, scope, newest_of))

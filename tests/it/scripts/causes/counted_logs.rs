@@ -92,7 +92,7 @@ async fn an_old_and_small_share_of_errors_is_a_fact_and_no_state() {
 #[tokio::test(start_paused = true)]
 async fn a_log_that_cannot_be_read_is_unknown() {
     for (spec, why) in [
-        (json!({ "LogDriver": { "Name": "none" } }), "the log driver none"),
+        (json!({ "LogDriver": { "Name": "none" } }), "the none log driver"),
         (json!({ "ContainerSpec": { "Env": ["SIM_LOGS_EVERY=1 ."] } }), "of it could be read"),
     ] {
         let mut incident = Incident::of(SHOP);

@@ -55,7 +55,7 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     let lines: Vec<&str> = history.out.lines().filter(|line| line.contains("drain")).collect();
     assert!(lines.len() == 1 && lines[0].contains("drain node-3"), "no event beside the change: {}", history.out);
     let back = operator.run(&["rollback", "swarm/nodes"]).await.exit(0);
-    assert!(back.out.contains("tasks that moved away stay where they are"), "{}", back.out);
+    assert!(back.out.contains("tasks that moved to other nodes do not move back"), "{}", back.out);
     assert_eq!(swarm.availability("node-3").await, "active");
 }
 

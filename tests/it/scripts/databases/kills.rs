@@ -48,7 +48,7 @@ async fn a_job_that_a_kill_left_is_removed_by_any_way_on() {
         if way.starts_with("--") {
             resume(&second, "db", &[way]).await;
         } else {
-            says(&second.run(&["journal", "check"]).await.exit(1), "job");
+            says(&second.run(&["journal", "check"]).await.exit(1), "helper service");
             second.run(&["journal", "repair", "--yes"]).await.exit(0);
         }
         assert_eq!(jobs(&swarm).await, 0, "{way}");

@@ -112,7 +112,7 @@ async fn a_label_belongs_to_the_deploy_that_brought_another_services_image() {
         let before = specs(&swarm).await;
         set_tag(&swarm, "shop_api", "2");
         edit_web(&swarm, LABEL).await;
-        says(&run(&operator, &["rollback", "shop", "--dry-run"]).await, &["the same deploy also changed web"]);
+        says(&run(&operator, &["rollback", "shop", "--dry-run"]).await, &["the same deploy likely also changed web"]);
         run(&operator, &["rollback", "shop", option]).await.exit(0);
         assert_eq!(specs(&swarm).await, before);
     }

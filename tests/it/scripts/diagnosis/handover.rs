@@ -189,7 +189,7 @@ async fn a_start_first_service_is_spread_and_keeps_its_policy() {
     desk.press("tab");
     desk.wait("the offer", 30, |text| text.contains("d restart 1 service")).await;
     desk.press("d");
-    desk.wait("the plan", 30, |text| text.contains("this time tasks stop first") && text.contains("a apply")).await;
+    desk.wait("the plan", 30, |text| text.contains("This time tasks stop first") && text.contains("a apply")).await;
     desk.press("F");
     desk.wait("the refusal to hurry", 5, |text| text.contains("only available in a rollback")).await;
     desk.press("a");

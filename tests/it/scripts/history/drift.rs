@@ -114,7 +114,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         desk.press(key);
         desk.wait("why not", 5, |text| text.contains("no drift in the selected row")).await;
         meddle(&swarm, "shop_a", &one, None);
-        desk.wait("the mark", 2, |text| text.contains("  drift ")).await;
+        desk.wait("the mark", 2, |text| text.contains("  drift: ")).await;
         desk.press("D");
         desk.wait("the details", 5, |text| text.contains("drift") && text.contains("changed by another tool")).await;
         desk.press("esc");

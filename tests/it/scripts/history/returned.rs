@@ -205,7 +205,7 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         desk.wait("the key", 10, |text| text.contains("A accept")).await;
         desk.press("A");
         desk.wait("the plan", 30, |text| text.contains("preview")).await;
-        assert!(desk.text().contains("accepts that 1.1.0 is deployed again"), "{}", desk.text());
+        assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
         desk.press("a");
         desk.wait("the outcome", 60, |text| text.contains("Done.") && !text.contains('✖')).await;
         other

@@ -153,7 +153,7 @@ async fn what_is_not_known_to_have_run_is_offered_only_with_a_warning() {
     desk.press("enter g g j");
     desk.wait("what the key does", 30, |text| text.contains("roll back to 1")).await;
     desk.press("B");
-    desk.wait("the list", 30, |text| text.contains("unknown, rollback target")).await;
+    desk.wait("the list", 30, |text| text.contains("previous, rollback target")).await;
     desk.press("enter");
     desk.wait("the plan", 30, |text| text.contains("preview") && text.contains("! 1 is not known to have worked here"))
         .await;

@@ -381,7 +381,7 @@ async fn all_places_give_a_service_the_same_state() {
             let (name, word) = (service["name"].as_str().unwrap(), service["summary"]["state"].as_str().unwrap());
             assert!(STATES.contains(&word) || Status::OTHER_WORDS.contains(&word), "{word}");
             let has_word = |line: &str| line.split([' ', ',', ':', '*', '`', '(', ')']).any(|own| own == word);
-            let line = pipe.lines().find(|line| line.split_whitespace().any(|own| own == name));
+            let line = pipe.lines().find(|line| line.split_whitespace().next() == Some(name));
             assert!(line.is_some_and(has_word), "{name} is {word}:\n{pipe}");
             if !["ok", "finished"].contains(&word) {
                 assert!(

@@ -95,3 +95,12 @@ async fn the_summary_the_chart_and_the_footer_agree() {
     desk.idle(3).await;
     assert!(desk.text().contains("nothing to undo") && !desk.text().contains("R roll back"), "{}", desk.text());
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_page_of_a_node_starts_with_the_tasks_that_its_pane_had() {
+    let (_swarm, operator) = demo();
+    let mut desk = arrive(&operator, (100, 30)).await;
+    open(&mut desk, "tab end").await;
+    desk.press("enter");
+    assert!(desk.text().contains("Node wrk-1") && desk.text().contains("safe: no swarm tasks"), "{}", desk.text());
+}

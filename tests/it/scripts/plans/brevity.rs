@@ -74,7 +74,7 @@ async fn a_running_task_has_a_command_for_a_shell() {
     desk.wait("the tasks", 10, |text| text.contains("● running")).await;
     desk.press("enter");
     assert!(
-        ["│ container ", "exec -it ", "y copy the command"].iter().all(|it| desk.text().contains(it)),
+        ["│ container ", "exec -it ", "y copy the shell command"].iter().all(|it| desk.text().contains(it)),
         "{}",
         desk.text()
     );

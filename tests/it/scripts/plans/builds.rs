@@ -220,7 +220,7 @@ async fn a_registry_that_counts_pulls_is_asked_only_for_the_rows_in_sight() {
     assert_eq!(requests.take_pulls(), 0);
     let mut desk = console(&operator).await;
     desk.press("I");
-    desk.wait("the reason", 60, |text| text.contains("counts each lookup as a pull")).await;
+    desk.wait("the reason", 60, |text| text.contains("counts each lookup as a")).await;
     desk.idle(30).await;
     assert!(requests.take_pulls() <= 14);
 }

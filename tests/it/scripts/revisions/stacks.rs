@@ -26,7 +26,7 @@ async fn the_failing_service_goes_back_and_the_others_are_named() {
     let (swarm, good) = deployed(&["shop_b"]).await;
     let (operator, mut wanted) = (swarm.at("node-1"), swarm.specs(&SERVICES).await);
     let said = roll_back(&operator, &["shop"]).await.exit(0);
-    assert!(said.out.contains("the same deploy also changed a, c, which"), "{}", said.out);
+    assert!(said.out.contains("the same deploy likely also changed a, c, which"), "{}", said.out);
     wanted[1].clone_from(&good[1]);
     for _ in 0..2 {
         assert_eq!(swarm.specs(&SERVICES).await, wanted);

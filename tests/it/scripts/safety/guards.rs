@@ -84,7 +84,7 @@ fn a_console_with_a_syntax_error_is_read_only_and_names_the_line() {
     let (mut terminal, _home) = Terminal::console_at(&engine, (80, 24), "ascii = false\nread_only: true\n");
     terminal.wait("the header and the place", limit(20), |text| {
         text.lines().next().is_some_and(|header| header.to_lowercase().contains("read-only"))
-            && text.contains("read-only, because of an error in line 2 of the configuration")
+            && text.contains("read-only: line 2 of the configuration")
     });
 }
 

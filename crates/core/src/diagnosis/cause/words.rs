@@ -4,7 +4,7 @@ use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
 use super::used_service::{Event, UsedService};
 use crate::diagnosis::cause::causes;
-use crate::diagnosis::placement::has_rejoined;
+use crate::diagnosis::rejoined_nodes::has_rejoined;
 use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Deploy;

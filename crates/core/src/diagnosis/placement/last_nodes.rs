@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{JudgedNode, PlacementInput};
-use crate::journal::ExternalEventKind;
+use crate::diagnosis::rejoined_nodes::{hostname, successor};
 use crate::swarm::reason::reports_failed_start;
-use crate::swarm::{Node, NodeId, NodeState, Task, TaskState, share_slot, tasks_by_slot};
+use crate::swarm::{Node, NodeId, Task, TaskState, share_slot, tasks_by_slot};
 use crate::text::{clean, join_names};
-use crate::world::World;
 use crate::world::exposure::Exposure;
 
 /// The time after the creation of a service within which its first tasks are made.
@@ -112,33 +111,6 @@ fn has_run(task: &Task) -> bool {
     }
 }
 
-/// Returns the host name of a node; that of a removed one is known only if this machine saw an event of it.
-fn hostname<'w>(world: &'w World, node: &NodeId) -> Option<&'w str> {
-    if let Some(node) = world.nodes.get(node) {
-        return Some(&node.hostname);
-    }
-    world.events().iter().rev().find_map(|event| match &event.what {
-        ExternalEventKind::Node { id, name, .. } if id == node => Some(name.as_str()),
-        _ => None,
-    })
-}
-
-/// True if the machine of a node that is down has joined the swarm again under a new id.
-pub(crate) fn has_rejoined(world: &World, node: &Node) -> bool {
-    successor(world, &node.id).is_some()
-}
-
-/// Returns the only ready node with the host name of one that is down or removed.
-fn successor<'w>(world: &'w World, id: &NodeId) -> Option<&'w Node> {
-    if world.nodes.get(id).is_some_and(|node| node.state != NodeState::Down) {
-        return None;
-    }
-    let name = hostname(world, id)?;
-    let mut namesakes = world.nodes.values().filter(|node| node.hostname == name && node.state == NodeState::Ready);
-    let first = namesakes.next()?;
-    namesakes.next().is_none().then_some(first)
-}
-
 /// Returns the id in a constraint `node.id==ID`.
 pub(super) fn demanded_id(constraint: &str) -> Option<&str> {
     let (key, id) = constraint.split_once("==")?;
@@ -150,9 +122,12 @@ mod tests {
     use super::super::diagnose;
     use super::*;
     use crate::journal::ExternalEvent;
+    use crate::journal::ExternalEventKind;
     use crate::sample;
     use crate::swarm::Availability;
+    use crate::swarm::NodeState;
     use crate::world::Observation;
+    use crate::world::World;
 
     const LABEL: &str = "node.labels.db==yes";
     const WITHOUT: &str = "on any other node, the task would start without the data";

@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
-pub(crate) use last_nodes::has_rejoined;
 
 use crate::diagnosis::NextStep;
 use crate::swarm::{

@@ -43,7 +43,7 @@ fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWit
     if starts_first {
         let message =
             format!("{data}, and its update order is start-first: two servers would run on one data directory");
-        let hint = Flag::StopFirst + " makes this plan stop the old server first";
+        let hint = Flag::StopFirst + " stops the old server first";
         return Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseStartFirst, message, hint));
     }
     if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {

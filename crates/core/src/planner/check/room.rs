@@ -62,9 +62,7 @@ pub(super) fn check(
             ReplacementOrder::StartFirstChosen => {
                 "leave start-first off: the old task then makes room for the new one".into()
             }
-            ReplacementOrder::StartFirstOptional => {
-                Flag::StopFirst + " makes this plan stop the old task first, which makes room"
-            }
+            ReplacementOrder::StartFirstOptional => Flag::StopFirst + " stops the old task first, which makes room",
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
                 "free room on a node first: editing the service now would give more tasks the image being rolled out"
@@ -185,8 +183,8 @@ mod tests {
                 &limited,
                 &["c"],
                 StopFirst,
-                "warning: the nodes have room for 2 of 3 new tasks: c (accepts no new tasks), a, b (has the maximum \
-                 of 1 per node)"
+                "warning: the nodes have room for 2 of 3 new tasks: c (accepts no new tasks), a, b (already at the \
+                 limit of 1 per node)"
                     .into(),
             ),
             // Other findings report that no node is open.

@@ -3,7 +3,7 @@
 use super::*;
 
 const LOSSES: [(bool, &str); 2] =
-    [(true, "the encryption key for releases is lost"), (false, "releases of stack/shop were deleted")];
+    [(true, "the key for releases is lost"), (false, "releases of stack/shop were deleted")];
 
 async fn clean_up(swarm: &Swarm, removes_key: bool) {
     if removes_key {

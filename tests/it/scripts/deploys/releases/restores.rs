@@ -88,8 +88,10 @@ async fn a_restore_without_room_stops_first_on_request_and_keeps_the_policies_of
             desk.press("g g B");
             desk.wait("the list", 10, |text| text.contains("runs now")).await;
             desk.press("G enter");
-            desk.wait("the hint", 20, |text| text.contains("U makes") && text.contains("stop the old task first"))
-                .await;
+            desk.wait("the hint", 20, |text| {
+                text.contains("stops the old task first") && text.contains("U set stop-first")
+            })
+            .await;
             desk.idle(2).await;
             desk.press("U");
             desk.wait("the plan", 20, |text| text.contains("a apply")).await;

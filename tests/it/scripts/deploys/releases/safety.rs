@@ -152,7 +152,7 @@ async fn the_key_is_in_no_output_and_its_loss_is_reported() {
     assert!(state.contains("shop_api") && !state.contains(&key));
     desk.hang_up().await;
     remove(&swarm, "/services/pinnace-releases").await;
-    says(&run(&operator, &["status"]).await.exit(0), &["the encryption key for releases is lost", "pinnace-releases"]);
+    says(&run(&operator, &["status"]).await.exit(0), &["the key for releases is lost", "pinnace-releases"]);
     hotfix(&operator, 1).await.exit(0);
     pass(20).await;
     run(&operator, &["releases", "enable"]).await.exit(0);

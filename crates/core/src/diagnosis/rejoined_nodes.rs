@@ -1,0 +1,32 @@
+//! Recognises a machine that has left the swarm and joined it again. Docker gives such a node a new id, and keeps the old one as down.
+
+use crate::journal::ExternalEventKind;
+use crate::swarm::{Node, NodeId, NodeState};
+use crate::world::World;
+
+/// Returns the host name of a node; that of a removed one is known only if this machine saw an event of it.
+pub(super) fn hostname<'w>(world: &'w World, node: &NodeId) -> Option<&'w str> {
+    if let Some(node) = world.nodes.get(node) {
+        return Some(&node.hostname);
+    }
+    world.events().iter().rev().find_map(|event| match &event.what {
+        ExternalEventKind::Node { id, name, .. } if id == node => Some(name.as_str()),
+        _ => None,
+    })
+}
+
+/// True if the machine of a node that is down has joined the swarm again under a new id.
+pub(super) fn has_rejoined(world: &World, node: &Node) -> bool {
+    successor(world, &node.id).is_some()
+}
+
+/// Returns the only ready node with the host name of one that is down or removed.
+pub(super) fn successor<'w>(world: &'w World, id: &NodeId) -> Option<&'w Node> {
+    if world.nodes.get(id).is_some_and(|node| node.state != NodeState::Down) {
+        return None;
+    }
+    let name = hostname(world, id)?;
+    let mut namesakes = world.nodes.values().filter(|node| node.hostname == name && node.state == NodeState::Ready);
+    let first = namesakes.next()?;
+    namesakes.next().is_none().then_some(first)
+}
