@@ -150,6 +150,8 @@ impl ProgressPrinter<'_> {
                 self.wait = known.or(Some(Wait { step, text, since: event.at }));
             }
             ChangeEventKind::Awaits { text } => {
+                // The end of a wait gets no line, but the silence that it explained is over.
+                self.last_line = event.at;
                 self.wait = (!text.is_empty()).then(|| Wait { step: None, text: text.clone(), since: event.at });
             }
             ChangeEventKind::Unit { unit, .. } => {

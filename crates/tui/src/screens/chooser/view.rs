@@ -191,6 +191,9 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
                 Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
                 Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
                 None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
+                None if target.is_some_and(|target| target.revision.is_some()) => {
+                    said(StyleRole::Text, "? previous, rollback target")
+                }
                 None if target.is_some() => said(StyleRole::Text, "? unknown, rollback target"),
                 Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
                 None => said(StyleRole::Dim, ""),
