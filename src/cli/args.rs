@@ -742,7 +742,7 @@ pub struct CommonArgs {
     /// Use all configured clusters and all Docker contexts; for the console and read-only commands
     #[arg(long, global = true, conflicts_with_all = ["context", "host"])]
     pub all: bool,
-    /// Docker daemon to connect to, such as ssh://user@host
+    /// Docker daemon to connect to, such as `ssh://user@host`
     ///
     /// Use `unix:///path`, `tcp://host:port` or `ssh://user@host`.
     #[arg(long, short = 'H', global = true, value_name = "URL", conflicts_with = "context")]

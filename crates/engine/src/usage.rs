@@ -69,7 +69,7 @@ impl Cluster {
                 .collect();
             if awaited.is_empty() || Instant::now() >= until {
                 let why = format!(
-                    "no answer in {} s; the node may be cut off, or still pulling the image",
+                    "the helper service did not answer in {} s; the node may be cut off, or unable to pull its image",
                     ANSWER_TIMEOUT.as_secs()
                 );
                 report.failures.extend(awaited.into_iter().map(|node| (node.clone(), why.clone())));

@@ -49,16 +49,26 @@ pub(super) async fn finish(
     apply::show_or_apply(session, drawn, how, false, None, json).await
 }
 
-pub(super) fn offer(session: &Session, service: &Service, json: bool) -> Exit {
+pub(super) fn offer(session: &Session, world: &World, service: &Service, json: bool) -> Exit {
     if json {
         let choices = vec![Choice { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
         session.out.json(&UpdateOffer { service: &service.name, outcome: "not-started", choices });
     } else {
         let mut document = Document::default();
-        document.title(&format!("Docker has paused the update of {}", service.name));
+        let is_doubtful = !world.is_halted(service);
+        let because = if is_doubtful { ", and its new tasks are not known to stay up" } else { "" };
+        document.title(&format!("Docker has paused the update of {}{because}", service.name));
         document.gap();
-        document.choice(&Command::FinishUpdate(service.name.clone()), EFFECT);
-        document.choice(&Command::rollback(&service.name), "roll back to the last working revision");
+        let mut choices = [
+            (Command::FinishUpdate(service.name.clone()), EFFECT),
+            (Command::rollback(&service.name), "roll back to the last working revision"),
+        ];
+        if is_doubtful {
+            choices.reverse();
+        }
+        for (command, effect) in &choices {
+            document.choice(command, effect);
+        }
         session.out.print(&document);
     }
     Exit::Choice

@@ -54,11 +54,16 @@ pub async fn run(
         && !change.contains('#')
         && let Some(service) = paused_update::find(&world, change)?
     {
+        // Whether the new tasks have stayed up is known only from their history.
+        session
+            .cluster
+            .learn(&[FactQuery::Tasks(service.id.clone())].into(), &mut world, &mut Facts::default())
+            .await?;
         // A paused update is no change of pinnace, so `--roll-back` and `--keep` do not apply. The offer has the rollback's command.
         if order == Some(OperatorCommand::Continue) {
             return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
         }
-        return Ok(paused_update::offer(&session, &service, json));
+        return Ok(paused_update::offer(&session, &world, &service, json));
     }
     let of_target = || {
         let (group, _) = selector::target(&world, change).or_else(selector::or_nodes).ok()?;

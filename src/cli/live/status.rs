@@ -49,7 +49,10 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
         target.as_ref().is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
     };
     let effort = if asks { Effort::Ask } else { Effort::Watch };
-    databases::read(&session, &mut world, |query| only.is_none_or(|only| *only == query.group), effort).await?;
+    // The text of `node ls` has nothing on databases.
+    let has_databases = json || matches!(view, View::Services);
+    let is_chosen = |group: &GroupKey| has_databases && only.is_none_or(|only| only == group);
+    databases::read(&session, &mut world, |query| is_chosen(&query.group), effort).await?;
     let mut returned = returned::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
         session
             .out

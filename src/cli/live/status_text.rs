@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use pinnace_core::change::ChangeState;
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::SuspectKind;
 use pinnace_core::diagnosis::cause::blame;
@@ -364,11 +365,16 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
     for entry in world.unfinished() {
         let group = &entry.ticket.labels.group;
         if only.is_none_or(|only| *group == only.to_string()) {
-            out.hint(&format!(
-                "a change to {group} is {}: see {}",
-                entry.outcome(),
-                Command::Resume(entry.ticket.name(), Vec::new())
-            ));
+            let (name, state) = (entry.ticket.name(), entry.outcome());
+            let resume = Command::Resume(name.clone(), Vec::new());
+            out.hint(&if entry.ticket.labels.state == ChangeState::Running && entry.missing_owner().is_none() {
+                format!(
+                    "change {name} by {} is still {state}: wait for it, or take over with {resume}",
+                    entry.ticket.labels.by
+                )
+            } else {
+                format!("a change to {group} is {state}: see {resume}")
+            });
         }
     }
 }

@@ -128,7 +128,8 @@ pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
     {
         document.paragraph(
             Tone::Warning.of("! "),
-            Tone::Plain.prose(format!("{} not measured: {why}", join_names(&names, 3))),
+            Tone::Plain
+                .prose(format!("the CPU, memory and disk of {} were not measured: {why}", join_names(&names, 3))),
         );
     }
 }

@@ -51,6 +51,10 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         chosen.push((pattern, value.split_once('=').map_or(value, |(_, image)| image)));
         names.truncate(1);
     }
+    // A new image restarts the tasks anyway.
+    if chosen.iter().any(|(pattern, _)| pattern.starts_with("update ")) {
+        chosen.retain(|(pattern, _)| *pattern != "restart @");
+    }
     if names.is_empty() {
         names.push("NAME");
     }

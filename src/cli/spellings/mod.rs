@@ -50,7 +50,10 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
         (Some((spelling, meaning, rest)), _) => {
             let hint = advise(command, &global[1..], spelling, meaning, rest);
             let problem = match spelling {
-                "update" => "`update` takes one service and `--image`".to_owned(),
+                "update" => match surplus_word(command, &words).filter(|word| word.starts_with('-')) {
+                    Some(flag) => format!("`update` changes only the image, and has no option `{flag}`"),
+                    None => "`update` takes one service".to_owned(),
+                },
                 "restart" => "`restart` takes one service, stack or database".to_owned(),
                 _ => format!("pinnace has no command `{spelling}`"),
             };
@@ -266,6 +269,7 @@ mod tests {
             ),
             ("service update --force api --context prod", "restart api --context prod"),
             ("service update --image r/a:2 --publish-add 80 api", "update SERVICE --image IMAGE"),
+            ("update api --image r/a:2 --force", "update api --image r/a:2"),
             ("update api --replicas 3", "scale api=3"),
             ("update api web --image r/a:2", "update api --image r/a:2 && pinnace update web --image r/a:2"),
             ("service scale api=2", "scale api=2"),

@@ -128,7 +128,7 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
     let shown = if user.is_empty() { "root" } else { user };
     match &contract.user {
         Some(UserRule::NotRoot) if root => {
-            found.push(breach("user", "the image runs as root", "set `USER` to another user"))
+            found.push(breach("user", "the image runs as root", "set `USER` to another user"));
         }
         Some(UserRule::Matches(glob)) if !glob.matches(shown) => {
             let hint = format!("set `USER` to {}", glob.as_str());

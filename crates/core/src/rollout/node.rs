@@ -344,7 +344,7 @@ mod tests {
         use TaskState::{Running, Shutdown};
         let tasks = [("api", 1, "b", Running, Running, ""), ("api", 2, "a", Running, Shutdown, "")];
         let listed = observed("drain", &tasks, |look| {
-            Vec::from_iter(look.lines().into_iter().map(|line| (line.id, line.fresh)))
+            look.lines().into_iter().map(|line| (line.id, line.fresh)).collect::<Vec<_>>()
         });
         assert_eq!(listed, [("api-2-a".into(), false), ("api-1-b".into(), true)]);
     }

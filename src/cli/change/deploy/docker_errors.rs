@@ -40,6 +40,8 @@ pub(super) fn explain(writes: Result<StackWrites, StackError>, input: &StackInpu
         Err(StackError::Refused(why)) => {
             // Docker names neither the file nor the variable that it stumbled over.
             in_file(match &input.mistake {
+                // Docker's line is that of the enclosing block, which would contradict ours.
+                Some(mistake) if why.starts_with("yaml:") => mistake.clone(),
                 Some(mistake) => format!("{mistake} (Docker reports: {why})"),
                 None => format!("Docker rejected {}: {why}", input.paths().join(" with ")),
             })

@@ -267,7 +267,7 @@ impl<'a> Waiting<'a> {
     }
 
     fn describe_all_working(&self) -> String {
-        match Vec::from_iter(self.rows.values())[..] {
+        match self.rows.values().collect::<Vec<_>>()[..] {
             [only] => format!("{} works", only.name),
             [_, _] => "both services work".to_owned(),
             _ => format!("all {} services work", self.rows.len()),

@@ -99,6 +99,19 @@ async fn a_paused_update_whose_tasks_still_crash_is_not_finished_without_asking(
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_paused_update_without_old_tasks_is_no_success_while_its_tasks_crash() {
+    let mut incident = Incident::of(&WORLD.replace("replicas = 3", "replicas = 1"));
+    incident.deploy("s_api", "3");
+    pass(300).await;
+    let operator = incident.swarm.at("node-1");
+    let choices = operator.run(&["resume", "s"]).await.exit(3).out;
+    assert!(choices.contains("its new tasks are not known to stay up"), "{choices}");
+    assert!(choices.find("pinnace rollback s_api") < choices.find("pinnace resume s_api --continue"), "{choices}");
+    let said = operator.run(&["resume", "s", "--continue", "--ack"]).await;
+    assert!(said.code != Some(0) && said.has("crashed") && !said.has("Done"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_login_is_renewed_without_a_restart() {
     let swarm = Swarm::of(&WORLD.replace(r#"image = "r.example:5000/app:1""#, r#"image = "login.example/app:1""#));
     let mut operator = swarm.at("node-1");

@@ -273,7 +273,7 @@ impl<'a> HistoryEntry<'a> {
                     _ => "seen to be active again".to_owned(),
                 },
             }),
-            Self::Gap(_) => "no console ran on this machine: only each service's last edit is known".to_owned(),
+            Self::Gap(_) => "changes by other tools may be missing: no console was open here".to_owned(),
         }
     }
 }

@@ -213,7 +213,7 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::RemoveService { .. }))
     }
 
-    pub(crate) fn finishes_update(&self) -> bool {
+    pub fn finishes_update(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Finish { .. }))
     }
 

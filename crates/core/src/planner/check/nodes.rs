@@ -126,7 +126,7 @@ fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> Stri
     };
     match others {
         OtherInstances::Running => {
-            format!("{member} also runs on another node: fail over first if this instance is the primary")
+            format!("{member} also runs on another node, which has to take over if this instance is the primary")
         }
         OtherInstances::None => format!("{member} runs nowhere else: it is down {until}"),
         OtherInstances::Unknown => {

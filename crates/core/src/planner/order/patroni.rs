@@ -317,7 +317,7 @@ fn rule_in_words(
     let message = match survey.source {
         Source::Port | Source::Exec => rule.to_owned(),
         Source::Job | Source::Log => {
-            format!("{rule}. These roles come from the logs; helper services check them when the change runs")
+            format!("{rule}. The roles were read from the logs, and are checked again first")
         }
     };
     Finding::new(Severity::Info, Code::MemberOrder, subject, message)

@@ -14,6 +14,7 @@ use crate::timeline::limits::USUAL_START;
 use crate::world::{ChartedLog, World};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent, and two are fields of the JSON")]
 pub struct ChartRow {
     pub name: String,
     /// The name without the prefix of the stack.

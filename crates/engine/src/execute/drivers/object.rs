@@ -29,7 +29,8 @@ impl Driver for ObjectStep {
             return not_posted(run, turn, end).await.map(|()| None);
         }
         let starts_tasks = turn.step.creates_service() || turn.step.mends_by_login() || turn.step.effect.restarts > 0;
-        if !starts_tasks && !turn.step.only_watches() {
+        // A paused update may have replaced all tasks already. It is finished only if those tasks stay up.
+        if !starts_tasks && !turn.step.only_watches() && !turn.step.finishes_update() {
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         }
         let docker = run.cluster.docker.clone();

@@ -310,7 +310,7 @@ fn of_tag(model: &Model, image: &TagCandidate, rollback: Option<&RollbackDecisio
     }
     match (&image.moved_tag, image.here) {
         (Some(tag), Some(ImageRunState::Moved)) => {
-            remarks.push(format!("the tag {tag} points to a newer build than the running one"))
+            remarks.push(format!("the tag {tag} points to a newer build than the running one"));
         }
         (Some(tag), _) => remarks.push(format!("the tag {tag} used to point to a different image")),
         (None, _) => {}

@@ -644,7 +644,7 @@ mod tests {
             )
         };
         let also = |member: &str| {
-            format!("{member} also runs on another node: fail over first if this instance is the primary")
+            format!("{member} also runs on another node, which has to take over if this instance is the primary")
         };
         let down = |member: &str| format!("{member} runs nowhere else: it is down until this node is active again");
         let (hints, line) = told(&world, &["a"]);

@@ -197,11 +197,10 @@ impl ChangeView<'_> {
             return styled(StyleRole::Text, "the change is being rolled back");
         }
         match self.screen.resolve(self.model, &self.screen.selection(self.model), Action::Rollback) {
-            // These last only until the journal has the beginning or the end of the change.
-            Err(Unavailable::Starting) => {}
+            // The two refusals last only until the journal has the beginning or the end of the change.
+            Ok(_) | Err(Unavailable::Starting) => {}
             Err(Unavailable::Ended) if progress.ended.is_some() => {}
             Err(why) => return styled(StyleRole::Dim, clean(&why.to_string())),
-            Ok(_) => {}
         }
         let plans = self.screen.plans(self.seen);
         if self.screen.finished_refresh(self.seen).is_some() {
