@@ -172,7 +172,10 @@ impl Merged {
         }
         let fresh = other.services.into_iter().filter(|service| self.services.insert(service.clone()));
         self.finding.services.extend(fresh);
-        self.finding.hint = other.hint;
+        // Two checks may find the same thing about one service, whose name then stays in the hint.
+        if self.finding.services.len() != 1 {
+            self.finding.hint = other.hint;
+        }
     }
 }
 
@@ -207,6 +210,7 @@ mod tests {
             gathered(findings.collect()).remove(0).hint.to_string()
         };
         assert_eq!(hint(&["shop_web"]), "`pinnace restart shop_web`");
+        assert_eq!(hint(&["a", "a"]), "`pinnace restart a`");
         assert_eq!(hint(&["a", "b"]), "`pinnace restart SERVICE`");
     }
 }
