@@ -369,7 +369,7 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
             let resume = Command::Resume(name.clone(), Vec::new());
             out.hint(&if entry.ticket.labels.state == ChangeState::Running && entry.missing_owner().is_none() {
                 format!(
-                    "change {name} by {} is still {state}: wait for it, or take over with {resume}",
+                    "change {name} by {} is {state}: wait for it, or take over with {resume}",
                     entry.ticket.labels.by
                 )
             } else {
