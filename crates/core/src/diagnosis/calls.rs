@@ -1,4 +1,5 @@
-//! The two ends of a call that fails: the nodes that the error comes from, and the service and nodes that it names.
+//! Finds both ends of a failing call between services: the nodes that log the error, and the service and nodes that the
+//! error names.
 
 use std::collections::BTreeSet;
 
@@ -8,17 +9,19 @@ use crate::timeline::activity::LoggedError;
 use crate::world::World;
 
 pub(crate) struct FailingCall<'a> {
-    /// The host names of the client's nodes.
+    /// The host names of the nodes on which the client logged the error.
     pub from: BTreeSet<&'a str>,
     pub server: &'a Service,
-    /// The nodes of the addresses in the errors. A name or a virtual address stands for all nodes on which the server runs.
+    /// The host names of the nodes that the failing calls go to. If the errors contain only a service name or a virtual
+    /// IP, these are all nodes on which the server runs.
     pub to: BTreeSet<&'a str>,
-    /// The nodes on which the server also runs.
+    /// The nodes that run a task of the server, but that no failing call goes to.
     pub spared: BTreeSet<&'a str>,
 }
 
 impl<'a> FailingCall<'a> {
-    /// `tasks` are those that logged the error. `None` unless the error names exactly one service.
+    /// Locates the call behind an error, given the `tasks` that logged the error. Returns `None` unless the error names
+    /// exactly one service.
     pub fn of(world: &'a World, client: &'a Service, words: &LastWords, tasks: &[&Task]) -> Option<Self> {
         let [server] = callees(world, client, words)[..] else { return None };
         let running = host_names(world, world.running_tasks(&server.id).filter_map(|task| task.node.as_ref()));
@@ -36,7 +39,8 @@ impl<'a> FailingCall<'a> {
     }
 }
 
-/// Lists the services that an error names, or else those that have the addresses in earlier errors of its kind.
+/// Lists the services that an error names. If the error names none, lists the services whose addresses appeared in
+/// earlier errors of the same kind.
 pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
     let named = world.named_in(client, words);
     if !named.is_empty() {
@@ -46,8 +50,10 @@ pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWor
     called.into_iter().filter_map(|id| world.services.get(id)).collect()
 }
 
-/// Finds the error in which a service keeps calling addresses that no task has. A proxy that has given up on all of its addresses logs
-/// mostly that, so this need not be the error that marks the service.
+/// Finds an ongoing error in which a service calls IP addresses that no task has.
+///
+/// This need not be the service's recurring error, because a proxy that has given up on all of its addresses mostly
+/// logs just that it has given up.
 pub(super) fn to_unused_addresses<'a>(world: &'a World, service: &'a Service) -> Option<&'a LoggedError> {
     world.recurring_error(&service.id).filter(|marking| marking.words.topic.is_about_peer())?;
     world.running_log(&service.id)?.errors.iter().find(|error| {
@@ -55,7 +61,8 @@ pub(super) fn to_unused_addresses<'a>(world: &'a World, service: &'a Service) ->
     })
 }
 
-/// Splits the running tasks whose logs were read into those that logged an error and those that did not.
+/// Splits a service's running tasks into those that logged `error` and those that did not. Tasks whose logs were not
+/// read are left out.
 pub(crate) fn tasks_by_error<'a>(world: &'a World, service: &Service, error: &LoggedError) -> [Vec<&'a Task>; 2] {
     let log = world.running_log(&service.id);
     let mut split = [Vec::new(), Vec::new()];
@@ -71,7 +78,7 @@ pub(crate) fn host_names<'a, 'n>(world: &'a World, nodes: impl Iterator<Item = &
     nodes.filter_map(|id| Some(world.nodes.get(id)?.hostname.as_str())).collect()
 }
 
-/// Names a few nodes in a sentence.
+/// Joins host names for use in a sentence, and shortens a long list.
 pub(crate) fn listed(nodes: &BTreeSet<&str>) -> String {
     crate::text::join_names(&Vec::from_iter(nodes), 3)
 }

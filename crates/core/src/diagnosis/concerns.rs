@@ -1,4 +1,8 @@
-//! What is wrong with a service although its tasks run. A concern does not change its state.
+//! Finds *concerns*: problems of a service whose tasks are running, such as logged errors, a resource limit, a full
+//! disk, or data left behind on another node. A concern does not change the service's health state.
+//!
+//! The concerns about limits and disks need usage figures. Usage is an observation that expires; the engine crate's
+//! `usage` module gets it from Docker engines and from the sampler.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +23,7 @@ use crate::timeline::activity::StoppedWork;
 use crate::world::World;
 use crate::world::exposure::{Exposure, Move};
 
-/// The most services with local data whose earlier tasks are read at a time.
+/// The maximum number of services with local data whose task histories are read at a time.
 const DATA_KEEPERS: usize = 32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,7 +41,7 @@ pub enum ConcernKind {
 }
 
 impl ConcernKind {
-    /// Returns the word that a list has in the place of `ok`.
+    /// Returns the word that a list of services shows instead of `ok`.
     pub fn label(self) -> &'static str {
         match self {
             Self::DataLeft => "moved",
@@ -55,17 +59,17 @@ impl ConcernKind {
         matches!(self, Self::MemoryLimit | Self::CpuLimit)
     }
 
-    /// Returns whether it is a symptom that the log shows, and not something that the service lacks.
+    /// True if the concern is a symptom seen in the log, as opposed to something that the service lacks.
     pub fn is_from_log(self) -> bool {
         matches!(self, Self::LogsErrors | Self::RefusesRequests | Self::Silent)
     }
 }
 
-/// Something that is wrong with a service although its tasks run.
+/// A problem of a service whose tasks are running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Concern {
     pub kind: ConcernKind,
-    /// It continues the name of the service.
+    /// A description that follows the service's name in a sentence, such as `is at its CPU limit`.
     pub text: String,
     pub next: NextStep,
 }
@@ -76,7 +80,8 @@ impl Concern {
     }
 }
 
-/// Lists the concerns about a service. What may explain its errors comes before them.
+/// Lists the concerns about a service. Concerns that may explain logged errors, such as a full disk, come before the
+/// errors.
 pub fn of(world: &World, service: &Service) -> Vec<Concern> {
     let mut all = Vec::from_iter(data_left(world, service));
     if world.usage_time().is_some() {
@@ -88,7 +93,7 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
     all
 }
 
-/// Returns the first concern about a service that would count as well without it. Such a service runs with problems.
+/// Returns the first concern about a service whose health state is `Ok`. Such a service is running, but with problems.
 pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
     if world.state(&service.id) != HealthState::Ok {
         return None;
@@ -96,7 +101,8 @@ pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
     of(world, service).into_iter().next()
 }
 
-/// Returns the queries for the earlier tasks of services that may have left their data. Databases come first.
+/// Returns the queries for the task histories of services that may have moved away from their local data. Databases
+/// have priority.
 pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     let mut keepers: Vec<_> = services.iter().filter(|service| may_leave_data(world, service)).collect();
     keepers.sort_by_key(|service| Database::server(service).is_none());
@@ -104,8 +110,10 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
 }
 
-/// Returns whether a service certainly has data on one node, and could run on another. A bind mount of any program other than a
-/// database may be on a file server, and several replicas do not share a local volume anyway.
+/// True if a service certainly has data on one node, and could be scheduled on another node.
+///
+/// Apart from databases, only a single replica with a stack volume counts: a bind mount may be on a file server, and
+/// several replicas do not share a local volume anyway.
 fn may_leave_data(world: &World, service: &Service) -> bool {
     let keeps_data = || {
         (service.mode == ServiceMode::Replicated(1) && service.needs.has_stack_volume)
@@ -133,7 +141,8 @@ pub(super) fn describe_move(exposure: Exposure<'_>, Move { from, to }: &Move<'_>
     format!("moved from {from} to {to}; its data in {} stayed on {from}", join_names(exposure.local_data(), 3))
 }
 
-/// Says that the control plane's spec names another image. Of all services with that image in the spec, one says it.
+/// Reports that the control plane's spec names a different image than the service has. If several services share that
+/// image in the spec, only one of them gets the concern.
 fn off_spec(world: &World, service: &Service) -> Option<Concern> {
     service.label(DATABASE)?;
     let group = GroupKey::of(service);
@@ -156,7 +165,7 @@ fn off_spec(world: &World, service: &Service) -> Option<Concern> {
     Some(Concern::new(ConcernKind::OffSpec, &text, next))
 }
 
-/// Says that a db node has missed an upgrade of its database, because the spec gives it a version of its own.
+/// Reports that a database node missed an upgrade because the database spec gives the node its own PostgreSQL version.
 fn held_back(world: &World, service: &Service) -> Option<Concern> {
     let db_node = is_postgres(service).then(|| member_of(service))?;
     let layout = &world.managed(&GroupKey::of(service)).filter(|managed| managed.activity().is_none())?.layout;

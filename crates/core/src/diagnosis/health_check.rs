@@ -1,24 +1,28 @@
-//! Why a task is unhealthy: the command of its health check, and what that printed last.
+//! Explains why a task is unhealthy, by showing the command of its health check and that command's last output.
 //!
-//! The swarm has neither the output nor a check that comes from the image. Only the engine that ran the container has both.
+//! The swarm knows neither the output nor a health check that is defined in the image. Only the Docker engine that ran
+//! the container has both.
 
 use crate::swarm::{Checkup, HealthCheck, HealthState, Service, Task, TaskState};
 use crate::text::sanitize::quoted;
 use crate::world::World;
 
-/// Returns whether a task is on the node of the connected engine.
+/// True if a task is on the current node, whose engine pinnace is connected to.
 fn is_near(world: &World, task: &Task) -> bool {
     task.node.as_ref() == Some(&world.engine.node)
 }
 
-/// Returns whether a health check may have stopped a task, or keeps it from running. The engine reports no error for a program
-/// that obeys such a stop with exit code 0.
+/// True if a health check may have stopped a task, or may be keeping the task in the `starting` state.
+///
+/// Completed tasks count too, because Docker reports no error when an unhealthy program obeys the stop signal and exits
+/// with code 0.
 pub fn is_suspect(service: &Service, task: &Task) -> bool {
     let may_be = matches!(task.state, TaskState::Starting | TaskState::Complete) && !service.mode.is_job();
     task.container.is_some() && (task.was_unhealthy() || (may_be && service.health_check != HealthCheck::Disabled))
 }
 
-/// Returns the task whose health check may explain a service's trouble: if possible, one whose output can be read.
+/// Returns the task whose health check may explain why a service is failing. Prefers a task on the current node, where
+/// the check's output can be read.
 pub fn suspect<'a>(world: &'a World, service: &Service) -> Option<&'a Task> {
     let health = world.health(&service.id)?;
     let is_well = matches!(health.state, HealthState::Ok | HealthState::Finished | HealthState::Stopped);
@@ -28,11 +32,13 @@ pub fn suspect<'a>(world: &'a World, service: &Service) -> Option<&'a Task> {
         .max_by_key(|task| (is_near(world, task), task.was_unhealthy(), task.created))
 }
 
-/// Returns the words of the command for a shell in a task's container; `None` unless it runs. `endpoint` is the address of the
-/// connected engine, and `node_host` the setting of that name.
+/// Returns the `docker exec` command line that opens a shell in a task's container, or `None` if the container is not
+/// running.
+///
+/// `endpoint` is the address of the connected engine, and `node_host` is the value of the setting with that name.
 pub fn shell_command(world: &World, task: &Task, endpoint: &str, node_host: &str) -> Option<Vec<String>> {
     let id = task.container.as_ref().filter(|_| matches!(task.state, TaskState::Starting | TaskState::Running))?;
-    // The id comes from a worker, and must not pass for an option.
+    // The container ID comes from a worker node, and must not be mistaken for an option.
     if id.starts_with('-') {
         return None;
     }
@@ -47,7 +53,8 @@ fn engine_of(world: &World, task: &Task, node_host: &str) -> Option<String> {
 }
 
 impl Checkup {
-    /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
+    /// Returns the health check's command and last output as labelled lines. The result is empty if no health check is
+    /// known, unless Docker reported the task as unhealthy.
     pub fn lines(&self, world: &World, task: &Task, node_host: &str) -> Vec<(&'static str, String)> {
         let command =
             self.command.clone().or_else(|| task.was_unhealthy().then(|| "the image's own health check".to_owned()));

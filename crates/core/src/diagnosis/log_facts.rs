@@ -1,4 +1,5 @@
-//! The facts in the log of a running service: its requests before and after a deploy, lesser errors, and work that has stopped.
+//! Describes what the log of a running service shows: requests before and after a deploy, minor errors, and work that
+//! has stopped.
 
 use std::time::Duration;
 
@@ -13,14 +14,15 @@ use crate::timeline::activity::{LoggedError, PreviousLog, Requests, SPAN, Stoppe
 use crate::timeline::limits::{NEW_REVISION, SLACK};
 use crate::world::{RunningLog, World};
 
-/// Says what share of the requests fails with the error that marks a service, and what its previous revision logged.
+/// Describes how many requests fail with a service's recurring error, and whether the previous revision logged that
+/// error.
 pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     let error = world.recurring_error(&service.id)?;
     let example = error.explained.as_ref().map(|(_, request)| format!(" ({request})")).unwrap_or_default();
     let now = error
         .requests
         .map(|now| format!("{} of {} requests to the affected paths fail{example}.", now.failed, now.all));
-    // The log from before a deploy of last month says little.
+    // A comparison with the log from before the deploy is useful only if the deploy is recent.
     let is_news = |deployed| error.oldest.since(deployed) < NEW_REVISION && last_deploy(world, service).is_some();
     let before = error.past.filter(|past| is_news(past.deployed)).map(|past| match past.before {
         PreviousLog::Gone => "The log from before the deploy is gone.".to_owned(),
@@ -38,7 +40,7 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     [now, before].into_iter().flatten().reduce(|now, before| format!("{now} {before}"))
 }
 
-/// Lists what the log shows besides an error that marks the service. Each continues the word "log".
+/// Lists what a service's log shows besides its recurring error. Each line is written to follow the label "log".
 pub fn describe_log(world: &World, service: &Service) -> Vec<String> {
     let Some(log) = world.running_log(&service.id) else { return Vec::from_iter(describe_unread(world, service)) };
     let lesser = log.errors.first().filter(|error| error.goes_on()).and_then(describe_lesser);
@@ -53,14 +55,15 @@ pub(super) fn describe_unread(world: &World, service: &Service) -> Option<String
     Some(clean(&format!("not checked for errors: {why}")))
 }
 
-/// Says for how long a service has not logged the error that it kept logging, nor any other.
+/// Describes how long a service has been free of errors since its recurring error stopped.
 pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(service).filter(|stopped| stopped.quiet > SLACK)?;
     let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
     Some(format!("{lead}no error for {}; previously {}", span(stopped.quiet), stopped.error.describe_rate()))
 }
 
-/// Quotes an error that does not mark its service, and says why not.
+/// Quotes a minor error, with the reason why it does not count as a problem, such as `a rare error`. Returns `None` for
+/// an error that counts, or may yet count.
 pub(super) fn describe_lesser(error: &LoggedError) -> Option<String> {
     let what = match error.weight {
         Weight::Firm | Weight::Undecided => return None,
@@ -74,7 +77,7 @@ pub(super) fn describe_lesser(error: &LoggedError) -> Option<String> {
 
 fn describe_requests(world: &World, service: &Service) -> Option<String> {
     let log = world.running_log(&service.id)?;
-    // The figures of failed requests say more.
+    // `describe_evidence` already reports the failed requests, which is more informative.
     if world.recurring_error(&service.id).is_some_and(|error| error.requests.is_some()) {
         return None;
     }
@@ -90,7 +93,8 @@ fn describe_requests(world: &World, service: &Service) -> Option<String> {
         .then(|| format!("{} answered{sample} {time}, {}", counted(requests.all, "request"), failed(requests, log)))
 }
 
-/// Says how many of these requests failed. If the failures do not mark the service, it says why not.
+/// Describes how many of the `requests` failed. If the failures do not count as a problem, the text includes the
+/// reason.
 pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
     match (requests.failed, why_failures_pass(log)) {
         (0, _) => "none with a 5xx".to_owned(),
@@ -99,7 +103,8 @@ pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
     }
 }
 
-/// Returns why the failed requests in a log do not mark its service; `None` if they do, or may.
+/// Returns the reason why the failed requests in a log do not count as a problem, or `None` if they count or may yet
+/// count.
 pub(super) fn why_failures_pass(log: &RunningLog) -> Option<&'static str> {
     const TOO_FEW: &str = "too few to count as an error";
     let Some(error) = log.errors.iter().find(|error| error.is_of_visits()) else { return Some(TOO_FEW) };
@@ -112,14 +117,15 @@ pub(super) fn why_failures_pass(log: &RunningLog) -> Option<&'static str> {
     }
 }
 
-/// A job has pauses, and a database logs only what is unusual.
+/// Returns the sign, if any, that a long-running service has gone silent or begun to refuse requests. Jobs are excluded
+/// because they have pauses, and databases because they log only unusual events.
 pub(crate) fn stopped_work<'a>(world: &'a World, service: &Service) -> Option<&'a StoppedWork> {
     let stopped = world.running_log(&service.id)?.stopped_work.as_ref()?;
     let is_server = world.health(&service.id)?.workload == Workload::Server;
     (is_server && Database::server(service).is_none()).then_some(stopped)
 }
 
-/// It continues the name of the service.
+/// Describes stopped work in a phrase that follows the service's name, such as `has logged nothing for 5m`.
 pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
     clean(&match stopped {
         StoppedWork::Refused { request, count, served, is_since_deploy, .. } => {

@@ -1,4 +1,23 @@
-//! What is wrong with a service, and why. Start with `service_report`, which joins the other modules. Nothing here makes a plan.
+//! Works out what is wrong with a service, why, and what to do about it. Nothing here makes a plan or lays out output.
+//!
+//! Start at [`ServiceReport::of`], which joins the other modules:
+//!
+//! - `last_words` reads logs, and `running_logs` chooses which logs of running services to read.
+//! - `cause` decides what is to blame for crashes and logged errors. The result is an [`Attribution`].
+//! - `circumstances` lists the facts around a failure, with the help of `calls` and `log_facts`.
+//! - `concerns` finds what is wrong with a service although its tasks run.
+//! - `health_check`, `placement`, `rejections` and `spread` explain unhealthy, pending, rejected and unevenly spread
+//!   tasks.
+//! - `change_watch` checks whether a change made each service better or worse.
+//! - `model` and `remedy` define the results.
+//!
+//! In these modules, a *client* is a service that calls another service, and the called service is its *server*. A
+//! service's *recurring error* is the error that its running tasks keep logging, often enough to count as a problem
+//! (`World::recurring_error`).
+//!
+//! Logs are kept only in memory, with secrets masked by `text::mask`, and the host names in specs are kept as hashes.
+//! For that reason a failed step stores only Docker's error and a hint, and the console or the command adds the
+//! diagnosis.
 
 pub(crate) mod calls;
 pub mod cause;
@@ -22,5 +41,5 @@ pub use model::{Diagnosis, DiagnosisSuspect, SuspectKind};
 pub use remedy::{NextStep, Remedy};
 pub use service_report::ServiceReport;
 
-/// The most other services that are looked at for one service.
+/// The maximum number of related services that are examined when one service is diagnosed.
 const NEIGHBOURS: usize = 32;

@@ -1,4 +1,4 @@
-//! A diagnosis, as `why`, `status` and a failed change print it.
+//! The result of a diagnosis, in the form that `why`, `status` and a failed change print.
 
 use super::remedy::NextStep;
 use serde::{Deserialize, Serialize};
@@ -6,45 +6,44 @@ use serde::{Deserialize, Serialize};
 /// What is wrong with a service or a node, why, and what to do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diagnosis {
-    /// Set if it needs attention now; otherwise this is about recent failures.
+    /// True if the service or node needs attention now. Otherwise, the diagnosis is about recent failures.
     pub is_wrong: bool,
-    /// What the engine shows.
+    /// The problem as Docker reports it, in one line.
     pub symptom: String,
-    /// The telling line in the log of the task that ended last, without secrets.
+    /// The most informative line in the log of the task that ended last, with secrets masked.
     pub last_words: Option<String>,
-    /// Up to five lines of that log: the final error, or else its end.
+    /// Up to five lines of the failed task's log: the final error, or the end of the log if there is no error.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub excerpt: Vec<String>,
-    /// The place of the telling line in the excerpt.
+    /// The index in `excerpt` of the most informative line.
     #[serde(skip)]
     pub main_line: usize,
-    /// Unset if the excerpt is only the end of a log without an error.
+    /// True if `excerpt` contains an error, and false if it is just the end of the log.
     #[serde(skip)]
     pub quotes_error: bool,
-    /// Why there are no last words, if the log was asked for.
+    /// The reason why the log could not be read, if reading it was attempted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_last_words: Option<String>,
-    /// The best first.
+    /// The possible causes, the most likely first.
     pub suspects: Vec<DiagnosisSuspect>,
-    /// What to do about the first suspect.
+    /// The recommended action against the most likely cause.
     pub next: Option<NextStep>,
-    /// The services that likely fail because of it.
+    /// The names of the services that likely fail because of this service or node.
     pub victims: Vec<String>,
 }
 
-/// A possible cause in a [`Diagnosis`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiagnosisSuspect {
-    /// `deploy`, `service`, `node`, `memory`, `disk`, `bind-source`, `volume-options`, `port`, `login`, `image`, `placement`,
-    /// `restarts` or `unknown`.
+    /// In JSON, one of `deploy`, `service`, `node`, `memory`, `disk`, `bind-source`, `volume-options`, `port`, `login`,
+    /// `image`, `placement`, `restarts` or `unknown`.
     pub kind: SuspectKind,
-    /// The name of the service, node, path, volume or image.
+    /// The name of the suspected service, node, path, volume or image.
     pub subject: String,
-    /// Set if it is proven.
+    /// True if the cause is proven, and not just likely.
     pub is_certain: bool,
-    /// What happened to it.
+    /// What happened, such as `shop_redis was scaled to 0`.
     pub text: String,
-    /// What speaks for it or against it; may be empty.
+    /// The evidence for or against this cause. May be empty.
     pub reason: String,
 }
 
@@ -68,7 +67,7 @@ pub enum SuspectKind {
 }
 
 impl DiagnosisSuspect {
-    /// Describes it as the first suspect: `likely cause: shop_redis was scaled to 0`.
+    /// Describes the suspect as the main cause, such as `likely cause: shop_redis was scaled to 0`.
     pub fn headline(&self) -> String {
         format!("{}: {}", if self.is_likely() { "likely cause" } else { "cause" }, self.text)
     }
@@ -83,7 +82,8 @@ impl DiagnosisSuspect {
 }
 
 impl Diagnosis {
-    /// Returns its log, its suspects and its victims as labelled lines. One without a label continues the line before.
+    /// Returns the log excerpt, the suspects and the affected services as labelled lines. A line with an empty label
+    /// continues the previous line.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
         [self.log_lines(), self.cause_lines()].concat()
     }
@@ -98,7 +98,7 @@ impl Diagnosis {
             .collect()
     }
 
-    /// Returns the lines about its suspects and its victims, the most important first.
+    /// Returns labelled lines about the suspects and the affected services, the most important first.
     pub fn cause_lines(&self) -> Vec<(&'static str, String)> {
         self.suspect_lines().into_iter().chain(self.describe_victims().map(|victims| ("affects", victims))).collect()
     }
@@ -110,13 +110,14 @@ impl Diagnosis {
         lines
     }
 
-    /// Describes the first suspect, with the reason for it.
+    /// Describes the most likely cause, followed by the evidence for it.
     pub fn describe_cause(&self) -> Option<String> {
         let first = self.suspects.first()?;
         Some(format!("{}{}", if first.is_likely() { "likely: " } else { "" }, first.with_reason()))
     }
 
-    /// Describes the other suspects: either those that are proven, or those that are not.
+    /// Describes the suspects after the first: the proven suspects if `is_certain` is true, and otherwise the unproven
+    /// suspects.
     pub fn further_causes(&self, is_certain: bool) -> impl Iterator<Item = String> {
         self.suspects
             .iter()
@@ -130,7 +131,7 @@ impl Diagnosis {
     }
 }
 
-/// Gives the first of some lines a label.
+/// Pairs the first line with `label`, and the remaining lines with an empty label.
 pub(super) fn labelled(label: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
     std::iter::once(label).chain(std::iter::repeat("")).zip(lines)
 }

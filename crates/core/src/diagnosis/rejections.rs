@@ -1,4 +1,5 @@
-//! Why some nodes reject the tasks of a service that runs on others, and what fixes that. `why` and plans give the same advice.
+//! Explains why some nodes reject the tasks of a service that runs on other nodes, and how to fix that. `why` and plans
+//! both use this module, so they give the same advice.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,7 @@ use crate::text::command::{Command, Flag};
 use crate::world::World;
 use crate::world::rejections::{Lack, Rejections};
 
-/// Returns the open queries that say whether failed pulls still count, and why they failed.
+/// Returns the unanswered queries that show why nodes failed to pull an image, and whether those failures still matter.
 pub(crate) fn queries(
     world: &World,
     facts: &Facts,
@@ -24,7 +25,7 @@ pub(crate) fn queries(
     let Some(oldest) = pulls.map(|rejection| rejection.task).min_by_key(|task| task.created) else {
         return BTreeSet::new();
     };
-    // A later change may have sent other credentials.
+    // A later change may have sent new registry credentials.
     let history = world.history(&GroupKey::of(service));
     let mut wants = unread(history, history.unread_changes().filter(|entry| entry.ticket.created > oldest.created));
     wants.extend((!world.knows_journal()).then_some(FactQuery::Journal));
@@ -35,8 +36,8 @@ pub(crate) fn queries(
     wants
 }
 
-/// Returns whether nodes fail to pull an image because the service lacks working registry credentials. Every node that does not
-/// have the image then fails too.
+/// True if nodes fail to pull an image because the service lacks working registry credentials. Every other node that
+/// does not have the image would then fail too.
 pub(crate) fn lacks_credentials(facts: &Facts, rejections: &Rejections<'_>) -> bool {
     let mut pulls = rejections.0.iter().filter(|rejection| rejection.lack == Lack::Image);
     pulls.any(|rejection| {
@@ -46,7 +47,6 @@ pub(crate) fn lacks_credentials(facts: &Facts, rejections: &Rejections<'_>) -> b
     })
 }
 
-/// Returns the fix for the first of the rejections.
 pub(crate) fn remedy(facts: &Facts, service: &Service, rejections: &Rejections<'_>) -> Option<NextStep> {
     let first = rejections.0.first()?;
     let (hosts, image) = (rejections.hosts(first.lack), &first.task.image);
@@ -65,7 +65,7 @@ pub(crate) fn remedy(facts: &Facts, service: &Service, rejections: &Rejections<'
     })
 }
 
-/// Returns whether a node that could run the service has none of its tasks, while another has several.
+/// True if a node that could run the service has none of its tasks, while another node has several.
 pub fn is_piled_up(world: &World, service: &Service) -> bool {
     if !matches!(service.mode, ServiceMode::Replicated(2..)) {
         return false;
@@ -75,7 +75,7 @@ pub fn is_piled_up(world: &World, service: &Service) -> bool {
     used.len() < world.running_tasks(&service.id).count() && world.candidates(service).iter().any(is_unused)
 }
 
-/// Explains why a healthy service has no tasks on some nodes, however long ago they rejected them.
+/// Explains why a healthy service has no tasks on some nodes, no matter how long ago those nodes rejected its tasks.
 pub(super) fn diagnose(world: &World, facts: &Facts, service: &Service) -> Option<Diagnosis> {
     if world.state(&service.id) != HealthState::Ok {
         return None;

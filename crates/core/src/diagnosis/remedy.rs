@@ -1,4 +1,7 @@
-//! What to do about a failure. Code decides on a [`Remedy`]; only [`Remedy::step`] turns one into words and a command.
+//! What to do about a failure.
+//!
+//! A [`Remedy`] is a typed value, on which plans and console keys base their decisions. Only `Remedy::step` turns a
+//! remedy into a [`NextStep`], which is an instruction with a command for the user.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,18 +14,18 @@ use crate::world::{Undo, World};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Remedy {
     RollBack(ServiceId),
-    /// Several services failed together, and have to be rolled back together.
+    /// Rolls back a whole group, because several of its services failed together.
     RollBackGroup(GroupKey),
     /// Scales a stopped service back to this many replicas.
     Start(ServiceId, u64),
-    /// Nothing better is known than to read the log of this service.
+    /// Advises reading this service's log, because no better remedy is known.
     ReadLog(ServiceId),
-    /// A step on which no plan depends.
+    /// Advice that is only shown to the user. No plan depends on it.
     Other(NextStep),
 }
 
 impl Remedy {
-    /// Returns the remedy for a service that others fail for.
+    /// Returns the remedy for a service that is the root cause of other services' failures.
     pub(super) fn for_root(root: &Service, undo: Option<Undo>) -> Self {
         let id = root.id.clone();
         match undo {
@@ -40,7 +43,8 @@ impl Remedy {
         matches!(self, Self::ReadLog(_))
     }
 
-    /// Words the remedy for a reader who is looking at `subject`. `None` if the service that it is about no longer exists.
+    /// Turns the remedy into an instruction and a command, worded for a user who is looking at the service `subject`.
+    /// Returns `None` if the service that the remedy applies to no longer exists.
     pub(crate) fn step(&self, world: &World, subject: &Service) -> Option<NextStep> {
         let name = |id: &ServiceId| Some(world.services.get(id)?.name.clone());
         Some(match self {
@@ -68,7 +72,7 @@ impl From<NextStep> for Remedy {
 
 fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
     let looks_healthy = !world.is_unsettled(service) && world.recurring_error(&service.id).is_none();
-    // Without this flag, `rollback` restores only the image of a healthy service.
+    // Without `--last-deploy`, `rollback` restores only the image of a healthy service.
     let needs_flag = looks_healthy && last_deploy(world, service).is_some_and(|deploy| !deploy.edits.is_empty());
     let command = Command::Rollback(service.name.clone(), Vec::from_iter(needs_flag.then_some(Flag::LastDeploy)));
     if service.id == subject.id && !looks_healthy {
@@ -78,18 +82,18 @@ fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
     }
 }
 
-/// The next step in a [`Diagnosis`](super::Diagnosis).
+/// An action that is recommended to the user, for example in a [`Diagnosis`](super::Diagnosis).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextStep {
-    /// The instruction.
+    /// The instruction, such as `roll back the service`.
     pub text: String,
-    /// The command that does it; empty if no single command does.
+    /// The command that carries out the instruction, or `None` if no single command does.
     #[serde(with = "as_line")]
     pub command: Option<Command>,
 }
 
 impl NextStep {
-    /// Returns its command line; empty if it has none.
+    /// Returns the command line, or an empty string if the step has no command.
     pub fn line(&self) -> String {
         self.command.as_ref().map(Command::line).unwrap_or_default()
     }
@@ -112,7 +116,7 @@ pub(super) fn step(text: impl AsRef<str>, command: Command) -> NextStep {
     NextStep { command: Some(command), ..advice(text) }
 }
 
-/// `limit` is the present one, in bytes.
+/// Advises doubling a service's memory limit. `limit` is the current limit, in bytes.
 pub(super) fn double_memory(service: &Service, limit: u64) -> NextStep {
     step(
         "double the memory limit",

@@ -1,4 +1,9 @@
-//! Which logs of running services are read, and which were not. The cost does not grow with the swarm.
+//! Chooses which logs of running services to read, and reports which were not read. Fixed limits keep the cost from
+//! growing with the size of the swarm.
+//!
+//! A command reads logs once ([`queries`]). The console reads them in rounds of about a minute, in which services take
+//! turns ([`routine_queries`]). It reads more often for visible services with recent errors or new tasks
+//! ([`close_queries`]).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,28 +20,30 @@ use crate::timeline::activity::{Activity, BaselineQuery, LogQuery, Period, Queri
 use crate::timeline::limits::{RECENT, UNATTENDED};
 use crate::world::{Lacks, World};
 
-/// The most services whose logs are read out of turn at a time.
+/// The maximum number of services whose logs are read at a time, apart from the console's routine rounds.
 pub(super) const BUDGET: usize = 12;
-/// The age at which a console reads a log again for a diagnosis.
+/// The age at which the console reads a log again for a diagnosis.
 pub(super) const RENEWED: Duration = Duration::from_secs(30);
-/// The most services whose logs a command reads, and a console in a round.
+/// The maximum number of services whose logs are read by one command, or by the console in one round.
 const LOGS: usize = 60;
-/// The most logs of tasks in a round, except the first.
+/// The maximum number of task logs that the console reads in one round. The first round has no such limit.
 const ROUND_LOGS: usize = 120;
-/// The tasks of a service that a sample is taken of. They take turns.
+/// How many tasks of an error-free service have their logs sampled in one round. The tasks take turns.
 const SAMPLED_TASKS: usize = 2;
-/// The most tasks of a service whose logs are read.
+/// The maximum number of tasks per service whose logs are read.
 pub const TASKS: usize = 8;
-/// It is short of a minute, so that a console which wakes once a minute begins a round each time.
+/// The length of one round of log reading. It is under a minute, so that a console that wakes once a minute starts a
+/// new round each time.
 const ROUND: Duration = Duration::from_secs(50);
-/// The shortest pause between two readings of a log.
+/// The minimum interval between two reads of the same log.
 const CLOSELY: Duration = Duration::from_secs(4);
 
 fn runs(world: &World, service: &Service) -> bool {
     !world.state(&service.id).is_trouble() && world.running_tasks(&service.id).next().is_some()
 }
 
-/// Returns the queries of a verb: for those services that were updated last. The answers may lead to more.
+/// Returns the log queries for a command, which cover the most recently updated services. The answers may lead to
+/// further queries.
 pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     let mut running: Vec<_> = services.iter().filter(|service| runs(world, service)).collect();
     running.sort_by_key(|service| (Reverse(service.last_update()), &service.name));
@@ -44,14 +51,17 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     running.into_iter().filter_map(|service| running_log(world, service, None)).collect()
 }
 
-/// Lists the running services that were deployed so lately that their logs bear on whether their revisions work.
+/// Lists the running services that were deployed so recently that their logs help to show whether the new revision
+/// works.
 pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a Service>) -> Vec<&'a Service> {
     let now = world.heard.unwrap_or_default();
     services.into_iter().filter(|service| runs(world, service) && is_new_revision(service, now)).collect()
 }
 
-/// Returns the queries that show whether the last deploys of these services are blamed for errors: for their logs, and those of their
-/// clients. While one of them is down, only the latest deploys are worth the wait.
+/// Returns the log queries that show whether the last deploys of these services caused errors, in the services or in
+/// their clients.
+///
+/// If any of the services is failing, only recent deploys are checked, because the others are not worth the wait.
 pub(crate) fn blame_queries<'a>(
     world: &'a World,
     services: impl IntoIterator<Item = &'a Service>,
@@ -60,7 +70,7 @@ pub(crate) fn blame_queries<'a>(
     if deployed.iter().any(|service| world.state(&service.id).is_trouble()) {
         deployed = lately_deployed(world, deployed);
     }
-    // Whoever names one service is told if another is to blame.
+    // A single service is checked even without a new revision, so that the user learns if another service is to blame.
     let is_alone = deployed.len() == 1;
     deployed.retain(|service| (is_alone || service.has_new_revision()) && runs(world, service));
     let mut all = BTreeMap::new();
@@ -70,7 +80,8 @@ pub(crate) fn blame_queries<'a>(
     queries(world, &all.into_values().collect::<Vec<_>>())
 }
 
-/// Returns the queries of a console: for the services whose last reading calls for more, and for those whose turn it is.
+/// Returns the console's routine log queries: for the services whose turn it is, and for the services whose last read
+/// was incomplete.
 pub fn routine_queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -85,7 +96,8 @@ pub fn routine_queries<'a>(
     wants
 }
 
-/// Half of a round is for the services in sight and the latest deploys; the others go by the age of their last reading.
+/// Chooses the services whose logs are read in the current round. Half of a round goes to recently deployed and visible
+/// services. The other half goes to the services that have waited longest.
 fn turns<'a>(world: &'a World, facts: &Facts, in_sight: &[&'a Service], now: Time) -> BTreeSet<FactQuery> {
     let round = now.before(ROUND);
     let (services, logs) = facts.turns_after(round).fold((0, 0), |(services, all), logs| (services + 1, all + logs));
@@ -115,7 +127,8 @@ fn turns<'a>(world: &'a World, facts: &Facts, in_sight: &[&'a Service], now: Tim
     wants
 }
 
-/// Once a service is known to be well, its newest lines will do: an error among them leads to a whole reading.
+/// Builds the routine log query for a service. For a service without a recurring error, a sample of the newest lines is
+/// enough, because an error in the sample leads to a full read.
 fn turn(world: &World, service: &Service) -> Option<LogQuery> {
     let mut query = LogQuery { is_routine: true, ..log_query(world, service)? };
     let known = world
@@ -132,8 +145,8 @@ fn turn(world: &World, service: &Service) -> Option<LogQuery> {
     Some(query)
 }
 
-/// Returns the queries for services in sight that log errors, have stopped to, or have a new task. The pause between two readings
-/// grows with the time since then.
+/// Returns the extra log queries for visible services that log errors, have recently stopped logging errors, or have a
+/// new task. The interval between reads grows with the time since the last error or task start.
 pub fn close_queries(world: &World, facts: &Facts, in_sight: &[&Service], now: Time) -> BTreeSet<FactQuery> {
     let mut due = Vec::new();
     for service in in_sight.iter().filter(|service| runs(world, service)) {
@@ -151,17 +164,17 @@ pub fn close_queries(world: &World, facts: &Facts, in_sight: &[&Service], now: T
     due.into_iter().map(|(_, query)| query.into()).take(BUDGET.saturating_sub(facts.recent_postmortems(now))).collect()
 }
 
-/// Returns whether a service runs, and it is not known whether it logs errors.
+/// True if a service is running, but its log has not been checked for errors.
 fn is_unread(world: &World, service: &Service) -> bool {
     runs(world, service) && !world.knows_running_log(service)
 }
 
-/// Returns whether a service would count as healthy if its log had been read.
+/// True if a service's tasks are healthy, but its log has not been checked for errors.
 pub fn is_unchecked(world: &World, service: &Service) -> bool {
     world.state(&service.id) == HealthState::Ok && is_unread(world, service)
 }
 
-/// Names the running services of which it is not known whether they log errors.
+/// Returns the sorted names of the running services whose logs have not been checked for errors.
 pub fn unread<'a>(world: &World, services: impl IntoIterator<Item = &'a Service>) -> Vec<String> {
     let unread = services.into_iter().filter(|service| is_unread(world, service));
     let mut names: Vec<String> = unread.map(|service| service.name.clone()).collect();
@@ -173,20 +186,23 @@ pub fn describe_unread(names: &[String]) -> Option<String> {
     (!names.is_empty()).then(|| format!("not checked for errors in the log: {}", join_names(names, 3)))
 }
 
-/// Returns the query for the logs of a service, if none were read, the last reading calls for more, or a console's is old.
+/// Returns the query for a service's logs, if a read is due.
+///
+/// A command passes no `now`, and reads logs that are unread or incomplete. The console passes `now`, and reads logs
+/// that are unread or out of date.
 pub(super) fn running_log(world: &World, service: &Service, now: Option<Time>) -> Option<FactQuery> {
     let log = world.running_log(&service.id);
     let is_due = match now {
         Some(now) => world.last_log_read(&service.id).is_none_or(|read| now.since(read) >= RENEWED),
         None => log.is_none_or(|log| log.lacks != Lacks::default()),
     };
-    // A console keeps the log of the selected service fresh for hours, which has to cost as little as a turn.
+    // The console keeps the selected service's log fresh for hours, so each read has to be as cheap as a routine read.
     let query = if now.is_some() { turn } else { log_query };
     is_due.then(|| query(world, service))?.map(|query| LogQuery { is_routine: false, ..query }.into())
 }
 
-/// Lists the running tasks whose logs stand for a service, the oldest first: those of its newest revision whose nodes answer.
-/// Of many, the oldest and the newest do.
+/// Lists the running tasks whose logs represent a service, the oldest first. These are the tasks of the newest revision
+/// on nodes that are ready. If there are too many, only the oldest and the newest few are kept.
 fn counted_tasks<'a>(world: &'a World, service: &Service) -> Vec<&'a Task> {
     let is_heard = |task: &&Task| world.node_of(task).is_none_or(|node| node.state == NodeState::Ready);
     let mut tasks: Vec<&Task> = world.running_tasks(&service.id).filter(is_heard).collect();
@@ -205,7 +221,8 @@ fn is_new_revision(service: &Service, now: Time) -> bool {
     service.last_update().is_some_and(|at| now.since(at) < UNATTENDED) && service.has_new_revision()
 }
 
-/// Asks for all that is new in the logs of a service, and for what the last reading has called for.
+/// Builds a query for all new lines in a service's logs, and for anything that the last read was missing. Returns
+/// `None` if the service has no readable log.
 pub(super) fn log_query(world: &World, service: &Service) -> Option<LogQuery> {
     let log = world.running_log(&service.id);
     let known = |task: &Task| log.filter(|log| !log.has_gaps)?.tasks.get(&task.id);
@@ -234,7 +251,8 @@ pub(super) fn log_query(world: &World, service: &Service) -> Option<LogQuery> {
     })
 }
 
-/// Returns when the change began that last updated a service. A job, and a service with the same image, may migrate minutes before.
+/// Returns the start time of the change that last updated a service. This can be minutes before the service's own
+/// update, because a job or another service with the same image may have run a migration first.
 pub(super) fn first_write(world: &World, service: &Service) -> Time {
     let own = service.last_update().unwrap_or_default();
     let has_new_image = service.previous.as_ref().is_some_and(|previous| previous.image != service.image());

@@ -1,4 +1,13 @@
-//! What is wrong with a service, and what to do. Verbs, console, handover and planner only show this, so that they cannot disagree.
+//! Combines everything that is known about one service's problems: the diagnosis, the attribution of blame, and the
+//! concerns. [`queries`] lists what still has to be read for a report.
+//!
+//! The console's rows and pages, the commands (including `report`) and the planner all show a [`ServiceReport`], so
+//! they cannot disagree. `report::incidents` sorts the reports of several services by cause.
+//!
+//! A next step holds a `Command` (see `text::command`), and a `Hint` is a sentence that contains such commands.
+//! Command-line output goes through `Printer`, which adds the cluster that the user named. The console shows the key
+//! for a command if there is one (`widgets/hint.rs` in the tui crate), and otherwise the command itself. A stored hint
+//! is plain text.
 
 use std::collections::BTreeSet;
 
@@ -16,12 +25,13 @@ use crate::world::rejections::Rejections;
 #[derive(Clone, Debug)]
 pub struct ServiceReport<'a> {
     pub service: &'a Service,
-    /// `None` if it is well, had no failure lately, and no other fails for it.
+    /// `None` if the service is healthy, has had no recent failure, and is not causing other services to fail.
     pub diagnosis: Option<Diagnosis>,
     pub concerns: Vec<Concern>,
-    /// Who is blamed for its crashes, or else for its logged errors. The remedy also takes the concerns into account.
+    /// What is blamed for the service's crashes, or otherwise for its logged errors. The remedy also takes the concerns
+    /// into account.
     pub attribution: Attribution<'a>,
-    /// That remedy in words.
+    /// The remedy of `attribution`, as an instruction for the user.
     pub next: Option<NextStep>,
 }
 
@@ -41,42 +51,44 @@ impl<'a> ServiceReport<'a> {
         Self { service, diagnosis, concerns, attribution: blamed.with_remedy(remedy), next }
     }
 
-    /// Returns its diagnosis with the step of the whole report. One that runs may have a next step too.
+    /// Converts the report into a diagnosis that carries the report's next step. A running service may have a next step
+    /// too.
     pub fn into_diagnosis(self) -> Diagnosis {
         Diagnosis { next: self.next, ..self.diagnosis.unwrap_or_default() }
     }
 
-    /// Returns whether it is in trouble, or why others are.
+    /// True if the service needs attention, or is the reason why other services do.
     pub fn fails(&self) -> bool {
         self.diagnosis.as_ref().is_some_and(|diagnosis| diagnosis.is_wrong)
     }
 
-    /// Says what is blamed for its present trouble or its logged errors, and why.
+    /// Describes what is blamed for the service's current failures or logged errors, and why.
     pub fn describe_cause(&self) -> Option<String> {
         let of_tasks = self.diagnosis.as_ref().filter(|found| found.is_wrong).and_then(Diagnosis::describe_cause);
         of_tasks.or_else(|| self.attribution.describe_error_cause())
     }
 
-    /// Returns whether tasks fail: its own, or those of another service because of it. Logged errors change no exit code.
+    /// True if the service's own tasks are failing, or if it makes another service's tasks fail. Logged errors do not
+    /// count, because they do not affect a command's exit code.
     pub fn has_failing_tasks(&self, world: &World) -> bool {
         let breaks_others =
             || cause::causes(world).roots.get(&self.service.id).is_some_and(|root| !root.victims.is_empty());
         self.fails() && (world.state(&self.service.id).is_trouble() || breaks_others())
     }
 
-    /// Returns whether it has anything to say, also about failures that are over.
+    /// True if the report has anything to show, even if only past failures.
     pub fn has_news(&self) -> bool {
         self.diagnosis.is_some() || !self.concerns.is_empty()
     }
 
-    /// Returns whether anything is wrong with it now, also if its tasks run.
+    /// True if the service has a current problem, including a concern about running tasks.
     pub fn is_wrong(&self) -> bool {
         self.fails() || !self.concerns.is_empty()
     }
 }
 
-/// Chooses between the remedies for a service's failed tasks, for what it or its servers lack, and for its logged errors, in that order.
-/// To read a log comes last.
+/// Chooses one remedy for a service. Failed tasks have priority, then anything that the service or its servers lack,
+/// then logged errors. Advice to read a log is the last resort.
 fn choose_remedy(
     world: &World,
     service: &Service,
@@ -98,11 +110,12 @@ fn choose_remedy(
         lacks.extend(world.named_in(service, &error.words).into_iter().flat_map(|server| concerns::of(world, server)));
     }
     if crashes.is_some() || !own.is_empty() {
-        // The errors about an empty database name tables, and no host.
+        // The errors caused by an empty database name tables but no host, so check every service that this service
+        // uses.
         let of_servers = world.used_by(service).take(NEIGHBOURS).flat_map(|server| concerns::of(world, server));
         lacks.extend(of_servers.filter(|concern| concern.kind == ConcernKind::DataLeft));
     }
-    // A release that needs more than its limits is rolled back before it gets higher ones.
+    // If a new release needs more than its limits allow, advise a rollback instead of higher limits.
     let is_release_blamed = matches!(errors, Some(Remedy::RollBack(_)));
     let counts = |kind: ConcernKind| !(kind.is_from_log() || (is_release_blamed && kind.is_limit()));
     let lack = lacks.into_iter().find(|concern| counts(concern.kind)).map(|concern| Remedy::Other(concern.next));
@@ -113,16 +126,17 @@ fn choose_remedy(
     [lack, crashes, errors, for_clients, own_log].into_iter().flatten().min_by_key(Remedy::only_reads_log)
 }
 
-/// Of which services the failures are looked into.
+/// Selects the services whose failures are investigated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Attention {
-    /// Those with which something is wrong now.
+    /// Only services that have a problem now.
     Wrong,
-    /// Also those that are well again.
+    /// Also services that have recovered.
     All,
 }
 
-/// Returns what the reports of these services have yet to read, besides their running logs and their usage.
+/// Returns the queries that the reports of these services still need. The logs of running services and resource usage
+/// are requested separately.
 pub fn queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -145,7 +159,8 @@ pub fn queries<'a>(
             wants.extend(rejections::queries(world, facts, service, &Rejections::of(world, service)));
         }
     }
-    // They may be victims, or share a node. No registry is waited for on their account.
+    // Other failing services may be victims of these services, or share a node with them. They are not worth waiting
+    // for a registry.
     let with_others = meant.iter().copied().chain(world.failing().filter(|other| is_in_trouble(other)));
     wants.extend(cause::queries(world, facts, with_others).into_iter().filter(FactQuery::is_for_cluster));
     wants.extend(circumstances::queries(world, facts, meant, None));

@@ -1,4 +1,5 @@
-//! Tasks that are unevenly spread over the nodes. The engine moves no task to a node that came back; a redeploy does.
+//! Finds services whose tasks are unevenly spread over the nodes. Docker does not move tasks back to a node that has
+//! returned, but a redeploy does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +19,7 @@ pub struct UnevenSpread {
     nodes: BTreeSet<String>,
 }
 
-/// Returns whether the tasks of a service can move without harm, and the scheduler would spread them by node.
+/// True if a service's tasks can move without harm, and the scheduler would spread them evenly over the nodes.
 fn can_move(world: &World, service: &Service) -> bool {
     matches!(service.mode, ServiceMode::Replicated(2..))
         && !service.needs.has_preferences
@@ -27,7 +28,8 @@ fn can_move(world: &World, service: &Service) -> bool {
         && Rejections::of(world, service).on_nodes_for(service).0.is_empty()
 }
 
-/// A failed pull is left to [`Rejections`], which knows when new credentials have outdated it.
+/// True if the service's newest task on a node failed with the current revision. Failed pulls are left to
+/// [`Rejections`], which knows when new registry credentials have made them irrelevant.
 fn failed_last_on(world: &World, service: &Service, node: &Node) -> bool {
     let there = world.tasks(&service.id).iter().filter(|task| task.node.as_ref() == Some(&node.id));
     there
@@ -36,9 +38,10 @@ fn failed_last_on(world: &World, service: &Service, node: &Node) -> bool {
 }
 
 impl UnevenSpread {
-    /// Finds the services that have at least two more tasks on one node than on another with room; `None` if there are none.
+    /// Finds the services that have at least two more tasks on one node than on another node with room. Returns `None`
+    /// if there are no such services.
     pub fn of(world: &World) -> Option<Self> {
-        // A redeploy would put tasks on a suspect node too.
+        // A redeploy would also put tasks on a node that is suspected of causing failures.
         if world.nodes.values().any(|node| node.takes_tasks() && is_suspect_node(world, &node.id)) {
             return None;
         }
@@ -60,12 +63,12 @@ impl UnevenSpread {
         (!found.services.is_empty()).then_some(found)
     }
 
-    /// Counts the services: `3 services`.
+    /// Returns the number of unevenly spread services as text, such as `3 services`.
     pub fn counted(&self) -> String {
         counted(self.services.values().map(BTreeSet::len).sum(), "service")
     }
 
-    /// Returns the words beside the key that plans the redeploys.
+    /// Returns the label of the console key that plans the redeploys, such as `spread 3 services`.
     pub fn offer(&self) -> String {
         format!("spread {}", self.counted())
     }
@@ -75,7 +78,6 @@ impl UnevenSpread {
         format!("tasks are unevenly spread: too few on {}", join_names(&nodes, 2))
     }
 
-    /// Returns the redeploys, one for each group.
     pub fn goals(&self) -> impl Iterator<Item = Goal> {
         self.services.iter().map(|(group, names)| Goal::Redeploy {
             group: group.clone(),

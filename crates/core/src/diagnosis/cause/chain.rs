@@ -1,4 +1,7 @@
-//! Follows the services that a failing one uses to the root of its trouble, and asks the rules about each.
+//! Finds the root cause of a failure by following the services that the failing service uses, and applying the rules to
+//! each of them.
+//!
+//! Start at [`Chain::suspects`].
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -20,25 +23,28 @@ use crate::world::{ServiceEventKind, Undo, World};
 
 #[derive(Default)]
 pub(super) struct Chain<'a> {
-    /// The services from the victim to the one that is looked at.
+    /// The chain of dependencies from the failing service to the service that is being examined.
     path: Vec<&'a Service>,
     pub visited: Vec<&'a Service>,
-    /// The running clients that speak against a suspect, unless their logs have errors too.
+    /// Running clients of a suspected service. They count as evidence against the suspicion, unless their own logs have
+    /// errors too.
     pub bystanders: Vec<&'a Service>,
 }
 
 impl<'a> Chain<'a> {
-    /// Returns the suspects of a trouble as far as no other trouble bears on them, undecided.
+    /// Collects the suspects for one service's failures, without weighing them against each other. Nodes that several
+    /// failures have in common are added later, by `ranking`.
     pub fn suspects(&mut self, trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
         let mut found = own_suspects(trouble);
-        // No other service is to blame for a program that never started.
+        // Another service cannot be to blame for a program that never started.
         if trouble.witness().is_some_and(|task| has_started(&task.state, &task.error)) && !trouble.has_never_started() {
             found.extend(self.servers(&Complaint::of_crashes(trouble)));
         }
         found
     }
 
-    /// Returns the suspects among the services that its error names, or else among those that its spec does.
+    /// Returns the suspects among the services that the client's error names. If the error names no host, the services
+    /// in the client's spec are examined instead.
     pub fn servers(&mut self, complaint: &Complaint<'_, 'a>) -> Vec<Suspect<'a>> {
         let Complaint { world, service, words, .. } = *complaint;
         if complaint.topic().is_own() {
@@ -52,7 +58,8 @@ impl<'a> Chain<'a> {
         self.judge(complaint, used, names_host)
     }
 
-    /// Returns the suspects among services that neither its error nor its spec names.
+    /// Returns the suspects among `services`, which the caller chose although the client's error and spec do not name
+    /// them.
     pub fn among(&mut self, complaint: &Complaint<'_, 'a>, services: Vec<&'a Service>) -> Vec<Suspect<'a>> {
         let used = self.behind(complaint.world, complaint.service, services);
         self.judge(&Complaint { words: None, ..*complaint }, used, false)
@@ -64,7 +71,8 @@ impl<'a> Chain<'a> {
         mut all: Vec<UsedService<'a>>,
         is_named: bool,
     ) -> Vec<Suspect<'a>> {
-        // Of equal suspects, what is down comes first; then what can be undone, and the nearest in time.
+        // Among equal suspects, a service that is down comes first, then an event that can be undone, then the latest
+        // event.
         all.sort_by_key(|used| Reverse((!used.event.is_change(), used.undo.is_some(), used.at)));
         let mut seen = BTreeSet::new();
         let mut found = Vec::new();
@@ -79,7 +87,7 @@ impl<'a> Chain<'a> {
         found
     }
 
-    /// Lists what happened to the services that a client uses, and to those that they use.
+    /// Lists what happened to the `services` that a client uses, and recursively to the services that they use.
     fn behind(&mut self, world: &'a World, client: &'a Service, services: Vec<&'a Service>) -> Vec<UsedService<'a>> {
         let mut found = Vec::new();
         self.path.push(client);
@@ -98,7 +106,8 @@ impl<'a> Chain<'a> {
                 let deployed = trouble.deploy.as_ref().filter(|_| blamed.blames_deploy()).map(|deploy| deploy.at);
                 match blamed.cause() {
                     Some(Cause::Service(root)) if !matches!(root.event, Event::Returned) => further.push(root.clone()),
-                    // Of two that use each other, neither is the root without a cause of its own.
+                    // When two failing services use each other, neither is the root cause unless it has a cause of its
+                    // own.
                     None if world.used_by(service).any(|other| self.is_on_path(other)) => {}
                     _ => {
                         let at = deployed.or((!trouble.began.is_forgotten).then_some(trouble.began.at));
@@ -112,7 +121,7 @@ impl<'a> Chain<'a> {
                 );
             } else {
                 found.extend(last_start(world, service));
-                // A proxy stays up without what is behind it.
+                // A running service may still pass on a failure: a proxy stays up when its backend is down.
                 further = self.behind(world, service, world.used_by(service).collect());
                 further.extend(removed(world, service, None));
             }
@@ -130,7 +139,7 @@ impl<'a> Chain<'a> {
     }
 }
 
-/// Returns the suspects in a service's own spec and tasks.
+/// Returns the suspects that follow from a service's own spec and tasks, such as its last deploy or a lack of memory.
 fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     if trouble.health.repeats() {
         return vec![Suspect::new(Cause::RepeatedJob, Link::Proven)];
@@ -148,11 +157,12 @@ fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
     UsedService { undo, ..UsedService::of(service, Event::ScaledToZero, at) }
 }
 
-/// Returns the deploy or the restart with which the tasks of a running service began.
+/// Returns the deploy or restart that started the current tasks of a running service.
 fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<'a>> {
     let timeline = world.timeline(service);
     let restarted = timeline.restart();
-    // If a task of the deploy ran and has ended, the present ones came with a restart, however soon that was.
+    // If a task of the deploy ran for a while and then crashed, the current tasks come from a restart, however soon
+    // after the deploy.
     let ran_before = |deploy: &Deploy<'_>| {
         let mut ended = timeline.runs.iter().filter(|run| run.is_current && run.has_crashed());
         ended.any(|run| {
@@ -164,7 +174,7 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
         Some(deploy) if restarted.is_none_or(|at| at.since(deploy.at) <= ROLLOUT) && !ran_before(&deploy) => {
             let at = Some(deploy.at);
             let is_repair = was_failing(world, &timeline, &deploy);
-            // To undo a repair would bring back what failed.
+            // Undoing a deploy that fixed a failure would bring the failure back.
             let undo = (!is_repair && !past.has_gone_back()).then_some(Undo::Deploy);
             Some(UsedService { is_repair, undo, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
         }
@@ -172,7 +182,8 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
     }
 }
 
-/// Lists the removed services that a client's spec or error names. Their networks and aliases went with them.
+/// Lists the removed services that a client's spec or error names. They are matched by name, because their networks and
+/// aliases are no longer known.
 fn removed<'a>(world: &'a World, client: &Service, complaint: Option<&Complaint<'_, '_>>) -> Vec<UsedService<'a>> {
     let removals = world.service_events().iter().rev().filter(|event| event.kind == ServiceEventKind::Removed);
     let is_meant = |name: &str| {
@@ -181,19 +192,22 @@ fn removed<'a>(world: &'a World, client: &Service, complaint: Option<&Complaint<
         names.clone().all(|name| world.answering(client, name).next().is_none())
             && (is_said || names.any(|name| client.names.hosts.contains(name)))
     };
-    // Many stacks have a service with the same short name, such as `redis`.
+    // Prefer the client's own stack, because many stacks have a service with the same short name, such as `redis`.
     let (own, others): (Vec<_>, Vec<_>) =
         removals.filter(|event| is_meant(&event.name)).partition(|event| member_name(client, &event.name).is_some());
     let meant = if own.is_empty() { others } else { own };
     meant.into_iter().map(|event| UsedService::new(&event.name, Event::Removed, Some(event.at))).collect()
 }
 
-/// Returns a name without the prefix of a client's stack; `None` if it is not from that stack.
+/// Strips the prefix of the client's stack from a service name. Returns `None` if the name is not from that stack.
 fn member_name<'n>(client: &Service, name: &'n str) -> Option<&'n str> {
     name.strip_prefix(client.label(STACK)?)?.strip_prefix('_')
 }
 
-/// Lists what a failing service uses and no longer finds. Its own crashes soon push a removal out of the engine's events.
+/// Lists the services that a failing client uses but that do not exist.
+///
+/// A host name that does not resolve counts even without a removal event, because the client's crashes soon push that
+/// event out of Docker's event history.
 fn gone<'a>(complaint: &Complaint<'_, 'a>) -> Vec<UsedService<'a>> {
     let Complaint { world, service, words, .. } = *complaint;
     let mut found = removed(world, service, Some(complaint));

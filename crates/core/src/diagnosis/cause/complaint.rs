@@ -1,5 +1,5 @@
-//! What a failing service says about others, and since when. Crashes and logged errors take this one form, so that one rule judges
-//! the services that it uses.
+//! A failing service's error and the time when the failures began. Crashes and logged errors are both converted to this
+//! form, so that one rule can judge the services that the failing service uses.
 
 use super::rules::Beginning;
 use super::trouble::Trouble;
@@ -18,9 +18,9 @@ pub(super) struct Complaint<'t, 'a> {
     pub words: Option<&'a LastWords>,
     pub began: Beginning,
     pub last_failure: Option<Time>,
-    /// When it got its present revision.
+    /// When the failing service got its current revision.
     pub own_deploy: Option<Time>,
-    /// `None` if its tasks keep running.
+    /// The failed tasks, or `None` if the tasks keep running and only log errors.
     pub crashes: Option<&'t Trouble<'a>>,
 }
 
@@ -42,7 +42,8 @@ impl<'t, 'a> Complaint<'t, 'a> {
             world,
             service,
             words: Some(&error.words),
-            // A stack's services are written one after another.
+            // The services of a stack are updated one after another, so the cause may seem to come after the first
+            // error.
             began: Beginning { at: error.oldest, is_forgotten: !error.is_beginning, slack: SAME_ONSET },
             last_failure: Some(error.last),
             own_deploy: error.past.map(|past| past.deployed).or(service.last_update()),
@@ -58,7 +59,8 @@ impl<'t, 'a> Complaint<'t, 'a> {
         self.words.map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
     }
 
-    /// Returns whether its error names a host that nothing answers to: this name, with or without the prefix of a stack.
+    /// True if the error mentions the host `name`, with or without a stack prefix, and no service that the client can
+    /// reach has that name.
     pub(super) fn misses(&self, name: &str) -> bool {
         let forms = [name, name.split_once('_').map_or(name, |(_, alias)| alias)].map(HostName::of);
         let mut hosts = self.words.into_iter().flat_map(|words| &words.addresses);

@@ -1,8 +1,26 @@
-//! What is wrong, and why: the one diagnosis that rows, panels, verbs and rollbacks read.
+//! Finds the cause of a service's failures. The console, the commands and rollbacks all use this one diagnosis.
 //!
-//! `trouble` says what has to be explained. `chain` and `ranking` find what may be to blame, `prepare` collects the facts about it,
-//! `rules` turns those into signs, and `suspect::decide` says which suspects hold. `logged_errors` does the same for running
-//! services. Both end in an `Attribution`.
+//! A *suspect* is a possible cause, such as the last deploy, another service or a node. A rule may give a suspect a
+//! `Link`, which is evidence for it, and an `Objection`, which is evidence against it. A suspect *holds* if it has a
+//! link and no objection. A service whose failure breaks other services is their *root*, and those services are its
+//! *victims*.
+//!
+//! Start at `diagnose`, which goes through these modules:
+//!
+//! 1. `trouble` collects the failures that need an explanation, and `symptom` describes them.
+//! 2. `chain` follows the services that the failing service uses (see also `complaint` and `used_service`), and
+//!    `ranking` compares failing services with each other.
+//! 3. `prepare` collects the facts about each suspect. It reads only the world, so that plans can use the results too.
+//! 4. `rules` turns those facts into links and objections. Each rule reads only the facts that are declared beside it.
+//! 5. `suspect::decide` is the only function that weighs the suspects against each other.
+//! 6. `words` describes the suspects that hold, and proposes a remedy.
+//!
+//! `logged_errors` finds the cause of errors that a running service keeps logging. There, timing alone never blames
+//! anything. Both paths end in an [`Attribution`], which has the suspects and a typed `Remedy`. `failed_start` covers a
+//! database member whose PostgreSQL did not start, and `queries` lists what still has to be read.
+//!
+//! The time limits that the rules use are in `timeline::limits`. The comparison between services is cached until the
+//! next observation, or for 3 seconds during a large outage.
 
 mod attribution;
 mod chain;
@@ -42,12 +60,13 @@ use crate::text::name_list::{counted, join_names};
 use crate::timeline::limits::NEW_REVISION;
 use crate::world::World;
 
-/// The most suspects that are named.
+/// The maximum number of suspects that a diagnosis shows.
 const SUSPECTS: usize = 4;
 
-/// Diagnoses a service; `None` if it is well, had no failure lately, no node rejects it, and no other service fails for it.
+/// Diagnoses a service. Returns `None` if the service is healthy, has had no recent failure, is rejected by no node,
+/// and breaks no other service.
 ///
-/// The diagnosis has no next step yet. That is the remedy of the attribution, put into words.
+/// The caller fills in the diagnosis's next step from the attribution's remedy.
 pub(super) fn diagnose<'a>(
     world: &'a World,
     facts: &Facts,
@@ -56,7 +75,7 @@ pub(super) fn diagnose<'a>(
     let root = causes(world).roots.get(&service.id);
     let mut victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
     let is_wrong = world.state(&service.id).is_trouble();
-    // Its own errors say more than that others pass them on.
+    // A service's own recurring error is more informative than the fact that its clients pass the error on.
     if !is_wrong
         && let Some(root) = root.filter(|_| !victims.is_empty() || world.recurring_error(&service.id).is_none())
     {
@@ -65,7 +84,7 @@ pub(super) fn diagnose<'a>(
         return Some((diagnosis, Attribution::advising(Some(Remedy::for_root(service, root.undo)))));
     }
     let trouble = Trouble::of(world, service);
-    // Recent crashes say more than the nodes that it avoids.
+    // Recent crashes are more informative than the nodes that reject the service.
     let has_crashed =
         trouble.as_ref().is_some_and(|trouble| trouble.failures.iter().any(|task| task.exited_with_error()));
     if !has_crashed && let Some(rejected) = rejections::diagnose(world, facts, service) {
@@ -76,7 +95,7 @@ pub(super) fn diagnose<'a>(
         return Some((failed_start::diagnose(world, service)?, Attribution::default()));
     };
     let mut diagnosis = Diagnosis { is_wrong, symptom: symptom::of_trouble(&trouble), victims, ..Diagnosis::default() };
-    // A hold is its own reason, and without tasks nothing is known yet.
+    // A held update needs no further explanation, and nothing can be explained before the task history is loaded.
     if trouble.health.state == HealthState::HeldLong || !world.knows_history(&service.id) {
         return Some((diagnosis, Attribution::default()));
     }
@@ -91,7 +110,7 @@ pub(super) fn diagnose<'a>(
     if worded.is_empty() {
         worded.push(trouble.not_known(&attribution.suspects));
     }
-    // What a deploy took away, its rollback brings back.
+    // If the deploy introduced the problem, such as a missing image or too little memory, a rollback fixes it.
     let is_by_deploy = attribution.blames_deploy()
         && matches!(
             attribution.cause(),
@@ -123,13 +142,15 @@ fn quote(diagnosis: &mut Diagnosis, words: &LastWords) {
     diagnosis.quotes_error = words.topic != Topic::NoError;
 }
 
-/// Corrects the remedy for a member of a database. Its tasks may run while its server does not, so no failure points to a deploy.
+/// Adjusts a remedy for a database member. A member's task can keep running while its PostgreSQL is down, so there may
+/// be no failed task that points to a deploy.
 fn for_member(world: &World, service: &Service, remedy: Remedy) -> Remedy {
     let has_new_image = service.rollback().is_none()
         && service.last_update() >= world.heard.map(|now| now.before(NEW_REVISION))
         && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
     let is_broken = || world.membership(service).is_some_and(|member| member.trouble.is_some());
-    // Only a primary shows that an image cannot replicate, but its replicas have that image too.
+    // Only the primary reveals that an image cannot replicate, but the replicas have the same image and need the
+    // rollback too.
     let has_twin = || {
         let group = GroupKey::of(service);
         world.members(&group).any(|other| other.id != service.id && other.image() == service.image())
@@ -145,7 +166,8 @@ fn for_member(world: &World, service: &Service, remedy: Remedy) -> Remedy {
     with_peers(world, remedy)
 }
 
-/// Members of a database that fail together are rolled back together, in their order.
+/// Widens the rollback of a database member to its whole group if another member is failing too, so that the members
+/// are rolled back in the right order.
 pub(super) fn with_peers(world: &World, remedy: Remedy) -> Remedy {
     match &remedy {
         Remedy::RollBack(id)
@@ -157,8 +179,10 @@ pub(super) fn with_peers(world: &World, remedy: Remedy) -> Remedy {
     }
 }
 
-/// Says what speaks against the last deploy of a service as the cause of its trouble. That the trouble is older says nothing
-/// against a rollback that `goes_further` back.
+/// Describes the evidence against a service's last deploy being the cause of its failures.
+///
+/// `goes_further` is true for a rollback to an even earlier revision. Failures from before the last deploy are no
+/// argument against such a rollback.
 pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further: bool) -> Option<String> {
     let trouble = Trouble::of(world, service).filter(|trouble| trouble.health.state.is_trouble())?;
     let deploy =
@@ -169,7 +193,7 @@ pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further:
     }
 }
 
-/// Diagnoses a node that failures have in common; `None` for any other.
+/// Diagnoses a node that is suspected of making tasks fail. Returns `None` for any other node.
 pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagnosis> {
     let victims = causes(world).nodes.get(&node.id)?;
     let (mut found, _) = diagnose(world, facts, world.services.get(victims.first()?)?)?;
@@ -184,22 +208,24 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
     })
 }
 
-/// Returns the task whose log may say why a service is in trouble.
+/// Returns the task whose log is most likely to explain why a service is failing.
 pub fn witness<'a>(world: &'a World, service: &'a Service) -> Option<&'a Task> {
     Trouble::of(world, service)?.witness()
 }
 
-/// Returns what a task of the present trouble left behind, once that was read.
+/// Returns the log and container details of a task from the service's current failure, or `None` if they have not been
+/// read.
 pub fn postmortem<'a>(world: &'a World, service: &'a Service) -> Option<&'a Postmortem> {
     Trouble::of(world, service)?.postmortem()
 }
 
-/// Returns the error with which the tasks of a service failed lately, once a log was read.
+/// Returns the error that a service's tasks recently failed with, or `None` if no log has been read or the log has no
+/// error.
 pub(crate) fn crash_error<'a>(world: &'a World, service: &'a Service) -> Option<&'a LastWords> {
     Trouble::of(world, service)?.last_words().filter(|words| words.topic != Topic::NoError)
 }
 
-/// Says that a service is the root of these: `likely breaks api, worker`.
+/// Describes a service as the cause of its victims' failures, such as `likely breaks api, worker`.
 pub fn blame<S: AsRef<str>>(victims: &[S]) -> String {
     format!("likely breaks {}", join_names(victims, 3))
 }

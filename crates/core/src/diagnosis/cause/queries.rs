@@ -1,4 +1,4 @@
-//! What a diagnosis has yet to read. The cost does not grow with the outage.
+//! Lists what still has to be read to find a cause. Fixed limits keep the cost from growing with the size of an outage.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +15,11 @@ use crate::swarm::{GroupKey, Service, Task};
 use crate::time::Time;
 use crate::world::World;
 
-/// The most running clients whose logs are read for one diagnosis.
+/// The maximum number of a suspected service's running clients whose logs are read for one diagnosis.
 const BYSTANDERS: usize = 3;
 
-/// Returns the open queries about the first of these services that have failures, and about what they use.
+/// Returns the unanswered queries about the first few of these services that have failures, and about the services that
+/// they use.
 pub fn queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -27,7 +28,8 @@ pub fn queries<'a>(
     open(world, facts, services, None)
 }
 
-/// Returns them for a console, which keeps the answers fresh, and stays within the budget while the operator scrolls.
+/// Returns the queries that the console needs to diagnose these services. Old answers are renewed, and log reads stay
+/// within a budget while the user scrolls.
 pub fn watch_queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -61,15 +63,16 @@ fn open<'a>(
             continue;
         };
         left -= 1;
-        // They may have the only revision to go back to.
+        // A stored release may hold the only revision to roll back to.
         wants.extend(world.release_query(&GroupKey::of(service)));
         wants.extend(unread_builds(world, service));
         if trouble.is_replaced {
-            // The last change says whether it took that revision back.
+            // The last change shows whether the failed revision was rolled back.
             let history = world.history(&GroupKey::of(service));
             wants.extend(unread(history, history.newest().into_iter()));
         }
-        // The change that made its last update says whether that was a rollback, and how the other version fared.
+        // The change behind the service's last update shows whether that update was a rollback, and whether the other
+        // version worked.
         let history = world.history(&GroupKey::of(service));
         let last_update = service.last_update().unwrap_or_default();
         wants.extend(unread(

@@ -1,4 +1,5 @@
-//! Compares the services in trouble with each other: which nodes their failures share, and which services are their roots.
+//! Compares the failing services with each other, to find the nodes that their failures have in common and the services
+//! that are root causes. The result also decides the default rollback target.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::image::registry::Facts;
 use crate::swarm::{GroupKey, GroupKind, NodeId, Service, ServiceId};
 use crate::world::{Causes, Undo, World};
 
-/// The most services that are compared.
+/// The maximum number of failing services that are compared with each other.
 const COMPARED: usize = 100;
 
 pub fn causes(world: &World) -> &Arc<Causes> {
@@ -48,7 +49,7 @@ pub fn is_suspect_node(world: &World, node: &NodeId) -> bool {
     causes(world).nodes.contains_key(node)
 }
 
-/// Returns whether a service has a memory limit, and a lack of memory is among its suspects.
+/// True if a service has a memory limit, and a lack of memory is a suspected cause of its failures.
 pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
     service.memory_limit.is_some()
         && Trouble::of(world, service).is_some_and(|trouble| {
@@ -56,14 +57,14 @@ pub fn outgrows_memory_limit(world: &World, service: &Service) -> bool {
         })
 }
 
-/// Returns whether others likely crash for the last deploy of a service.
+/// True if a service's last deploy is the likely reason why other services crash.
 pub(crate) fn breaks_others(world: &World, service: &Service) -> bool {
     let root = causes(world).roots.get(&service.id).filter(|root| !root.victims.is_empty());
     root.is_some_and(|root| root.undo == Some(Undo::Deploy))
 }
 
-/// Returns whether a service has to go back to what worked although its tasks may look healthy: its deploy is blamed for the crashes
-/// or errors of others, or for its own errors.
+/// True if a service needs a rollback although its tasks may look healthy. That is the case when its deploy is blamed
+/// for its own logged errors, or for the crashes or errors of other services.
 pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
     match causes(world).roots.get(&service.id).and_then(|root| root.undo) {
         Some(undo) => undo == Undo::Deploy,
@@ -73,12 +74,14 @@ pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
     }
 }
 
-/// Ranks the suspects of failed tasks. The result has no remedy yet, because that may depend on what a registry says.
+/// Ranks the suspects for a service's failed tasks. The result has no remedy yet, because the remedy may depend on a
+/// registry's answer.
 pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Attribution<'a> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
 }
 
-/// Returns the other service that is likely why this one crashes or logs errors, and what can be undone about it.
+/// Returns the service that is the likely reason why `victim` crashes or logs errors, and the deploy or stop of that
+/// service that can be undone.
 pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Option<Undo>)> {
     if causes(world).roots.is_empty() {
         return None;
@@ -94,20 +97,24 @@ pub fn way_back(world: &World, facts: &Facts, service: &Service) -> TargetSearch
     default_target(&Past::of(world, service), facts, fails_although_running(world, service))
 }
 
-/// Finds the target that the console offers: for a healthy service, all that its last deploy replaced.
+/// Finds the rollback target that the console offers. For a healthy service, the target restores everything that the
+/// last deploy changed.
 pub fn way_before_last_deploy(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
     let search = way_back(world, facts, service);
     if may_undo_last_deploy(world, service) { widen_to_last_deploy(&Past::of(world, service), search) } else { search }
 }
 
-/// A failing service goes to what worked, whatever changed last. The other parts of a pgEdge database belong to its control plane.
+/// True if a rollback of the service may simply undo its last deploy.
+///
+/// A failing service is instead rolled back to a revision that worked, whatever changed last. A service of a pgEdge
+/// database is excluded too, because the control plane owns its settings.
 pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
     !has_own_trouble(world, service)
         && !fails_although_running(world, service)
         && GroupKey::of(service).kind != GroupKind::Database
 }
 
-/// Returns whether the cause of a service's trouble is elsewhere, and not in its revision too.
+/// True if a service is failing for a reason outside the service, and its own revision is not blamed as well.
 pub(crate) fn is_innocent(world: &World, service: &Service) -> bool {
     world.is_unsettled(service) && Trouble::of(world, service).is_some_and(|trouble| rank(&trouble).is_elsewhere())
 }

@@ -1,4 +1,5 @@
-//! What can be to blame, the signs for and against it, and the one table that decides.
+//! The possible causes of a failure ([`Cause`]), the evidence for a cause ([`Link`]), and the evidence against it
+//! ([`Objection`]). [`decide`] is the only place where suspects are weighed against each other.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -8,65 +9,66 @@ use crate::history::Deploy;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
 
-/// What ties a suspect to the failure, the weakest first. Time alone, a shared network or an exit code is no link.
+/// Evidence that connects a suspect to the failure, ordered from weakest to strongest. Timing alone, a shared network
+/// or an exit code does not count as a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Link {
-    /// The failures ended when its revision was replaced.
+    /// The failures ended when the suspected revision was replaced.
     EndedWithIt,
-    /// The engine says that it keeps the service down, whatever made that fail.
+    /// Docker reports that this cause keeps the service down, whatever made the service fail in the first place.
     KeepsItDown,
-    /// The error names a host that nothing has.
+    /// The error names a host that no service has as its name or alias.
     NoSuchName,
-    /// The error is one that every task of the revision runs into.
+    /// The error is of a kind that every task of the revision runs into, such as a missing module.
     Defect,
-    /// The spec names it, and the error names no other host.
+    /// The failing service's spec names the suspected service, and the error names no other host.
     Used,
-    /// The error came with this earlier deploy, and the later ones did not end it.
+    /// The error began with an earlier deploy, and later deploys did not fix it.
     Inherited,
     FailedFromFirstTask,
-    /// Unrelated services fail on it alone, in the same way.
+    /// Unrelated services fail in the same way, and only on the suspected node.
     OthersFailThere,
     WorksElsewhere,
-    /// The error names it: a resource, or a service that is down or changed just before.
+    /// The error names the suspect: a resource, or a service that is down or has just changed.
     Named,
     NamedEdit,
-    /// The engine or the registry says so.
+    /// Docker or the registry confirms the cause.
     Proven,
-    /// It explains what the engine says.
+    /// The suspect explains an error that Docker reports, as a drained node explains a pending task.
     ExplainsEngineError,
 }
 
-/// What speaks against a suspect.
+/// Evidence against a suspect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Objection {
     RanWell(Duration),
-    /// The engine saw a task live longer than any does now.
+    /// Docker completed the deploy, so a task survived for longer than any task does now.
     PassedMonitor,
-    /// Other tasks of the revision work, or other clients of the service.
+    /// Other tasks of the suspected revision work, or other clients of the suspected service do.
     WorksForOthers,
-    /// The error names another host.
+    /// The error is about another host, which the suspect does not explain.
     OtherHost,
     TroubleIsOlder,
-    /// The change ended an outage, and nothing shows that the trouble began after it.
+    /// The suspected change ended an outage, and nothing shows that the client's failures began after it.
     WasRepair,
-    /// It is an edit of a new image that is not known to have worked.
+    /// The suspected deploy only edited settings, soon after a new image that is not known to have worked.
     UnprovenImage,
-    /// Other clients run, and their logs were not read.
+    /// Other clients of the suspected service are running, and their logs have not been read.
     OthersUnread,
-    /// A task has lasted on that node since.
+    /// A later task has stayed up on the same node, so the problem is over.
     HasEnded,
-    /// The errors stopped before the rollout ended.
+    /// The errors occurred during a rollout, and stopped before the rollout ended.
     EndedInRollout,
-    /// The deploy was rolled back, and the errors went on.
+    /// The suspected deploy was rolled back, and the errors continued.
     RolledBack,
-    /// Another suspect has a link too, and nothing tells them apart.
+    /// There is evidence for another suspect too, and nothing shows which of the two is the cause.
     Rival,
 }
 
 #[derive(Clone)]
 pub(super) struct Suspect<'a> {
     pub cause: Cause<'a>,
-    /// The strongest sign for it.
+    /// The strongest evidence for this suspect, if there is any.
     pub link: Option<Link>,
     pub objection: Option<Objection>,
 }
@@ -76,7 +78,7 @@ impl<'a> Suspect<'a> {
         Self { cause, link: Some(link), objection: None }
     }
 
-    /// Returns whether it may be named as a cause.
+    /// True if there is evidence for the suspect and none against it, so that it may be reported as a cause.
     pub(super) fn holds(&self) -> bool {
         self.link.is_some() && self.objection.is_none()
     }
@@ -89,7 +91,8 @@ impl<'a> Suspect<'a> {
     }
 }
 
-/// Lets the suspects speak against each other, and sorts them: those that hold first, by their links.
+/// Adds the objections that suspects raise against each other, then sorts the suspects. Suspects with evidence and no
+/// objection come first, ordered by the strength of that evidence.
 pub(super) fn decide(suspects: &mut [Suspect<'_>]) {
     let mut objections = Vec::new();
     for (at, suspect) in suspects.iter().enumerate() {
@@ -123,26 +126,27 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
 #[derive(Clone)]
 pub(super) enum Cause<'a> {
     Deploy(Deploy<'a>),
-    /// It has failed since it was created.
+    /// The service has been failing ever since it was created.
     FirstDeploy,
-    /// A rollback from a version that crashed to one that used to work, and that now crashes too.
+    /// The service was rolled back from a crashing image to an image that used to work, and the older image crashes
+    /// too.
     FailedRollback {
         newer: &'a str,
         older: &'a str,
     },
-    /// A revision that it no longer has.
+    /// A revision that failed, and has since been replaced.
     EarlierRevision,
     Service(UsedService<'a>),
-    /// A job that has broken running tasks, as a migration can.
+    /// A job that broke running tasks, for example with a database migration.
     Job(&'a Service),
-    /// Failures have this node in common.
+    /// A node that the failures have in common.
     Node(&'a Node),
-    /// It lost tasks with a node that is down or drained.
+    /// The service lost tasks because this node is down or drained.
     NodeAway(&'a Node),
-    /// A new task had to leave this node, for which the engine paused the rollout.
+    /// Docker paused the update because a new task had to leave this node.
     PausedBy(&'a Node),
     Memory,
-    /// The program gave up at a limit of its own, such as the size of its heap.
+    /// The program reached a memory limit of its own, such as its heap size.
     ProgramMemory,
     Disk,
     BindSource(&'a str),
@@ -153,9 +157,9 @@ pub(super) enum Cause<'a> {
     Platform,
     Placement,
     RestartsUsedUp(u64),
-    /// Its restart condition keeps Docker from replacing a task that has ended.
+    /// The service's restart condition prevents Docker from replacing a task that has exited.
     NotRestarted,
-    /// The engine keeps starting a job that has completed.
+    /// Docker keeps starting a job that has already completed.
     RepeatedJob,
 }
 

@@ -1,4 +1,4 @@
-//! What the engine shows of a service's trouble, in one line.
+//! Summarizes in one line what Docker reports about a service's problem.
 
 use super::trouble::Trouble;
 use crate::reference::{apart, same};
@@ -14,7 +14,7 @@ use crate::world::World;
 pub struct Symptom {
     /// The newest error, or the condition that the service waits for.
     pub text: String,
-    /// A shorter text for a row without room; empty if the text can only be cut.
+    /// A shorter form of `text` for narrow rows. If empty, `text` is truncated instead.
     pub brief: String,
     /// True if the service waits for something, false if something failed.
     pub waits: bool,
@@ -65,11 +65,12 @@ fn problem(world: &World, service: &Service, health: &Health) -> Option<Symptom>
     Some(Symptom { text, waits: health.state == HealthState::Pending, ..Symptom::default() })
 }
 
-/// Describes crashes in figures, if they are the present problem and the engine's error says less.
+/// Describes a service's crashes with their figures. Returns `None` if the crashes are not the current problem, or if
+/// Docker has reported a different error since.
 fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     let crashes = health.crashes.as_ref()?;
     let error = health.error.as_ref();
-    // A task that has run for a while hides the error before it, but does not end a crash loop.
+    // Once a task has run for a while, the previous error is no longer reported, but the crash loop is not over.
     let is_newest = match error {
         Some(error) => error.text == crashes.error,
         None => crashes.error.is_empty() || health.state.is_loop(),
@@ -92,11 +93,11 @@ fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     Some(Symptom { text, brief, waits: false, at })
 }
 
-/// Describes the problem of a service whose tasks left nodes that are drained or down, and do not run elsewhere yet;
-/// `None` if they have a reason of their own not to run.
+/// Describes a service whose tasks left drained or down nodes, and are not running elsewhere yet. Returns `None` if the
+/// tasks are not running for some other reason.
 fn left(world: &World, health: &Health) -> Option<Symptom> {
     let waits = health.waits.as_deref();
-    // An update replaces tasks whatever became of a node.
+    // During an update, tasks are replaced regardless of what happened to their nodes.
     if health.state.is_loop()
         || matches!(health.state, HealthState::Updating | HealthState::Failing)
         || health.left.is_empty()
@@ -119,8 +120,8 @@ fn left(world: &World, health: &Health) -> Option<Symptom> {
     Some(Symptom { text, brief: String::new(), waits: true, at })
 }
 
-/// Describes the problem of a service with a node that is down: the state of its tasks there is unknown, and
-/// their replacements may be pending.
+/// Describes a service with tasks on a node that is down. The state of those tasks is unknown, and their replacements
+/// may be pending.
 fn node_down(world: &World, service: &Service) -> Symptom {
     let tasks = world.tasks(&service.id);
     let waiting = tasks.iter().filter(|task| task.desired == TaskState::Running && !task.error.is_empty());
@@ -132,7 +133,7 @@ fn node_down(world: &World, service: &Service) -> Symptom {
     Symptom { text, brief: String::new(), waits: false, at: None }
 }
 
-/// Returns the names of the nodes that are down and had tasks of a service which did not end before.
+/// Returns the host names of the nodes that went down while they had active tasks of a service.
 fn hosts_down(world: &World, service: &Service) -> Vec<String> {
     let tasks = world.tasks(&service.id).iter().filter(|task| !task.state.is_over());
     let nodes = tasks.filter_map(|task| world.nodes.get(task.node.as_ref()?));
@@ -151,12 +152,12 @@ fn are(hosts: &[String]) -> String {
     }
 }
 
-/// Returns an error without the image reference, which the row shows already.
+/// Removes the image reference from an error, because the row already shows the image.
 pub fn short_error(text: &str, image: &str) -> String {
     let mut text = clean(text);
     let bare = image.split('@').next().unwrap_or(image);
     for name in [image, bare].into_iter().filter(|name| name.contains(['/', ':'])) {
-        // It goes with the words that lead up to it.
+        // Also remove the words and punctuation that introduce the reference.
         for form in [format!(" for \"{name}\""), format!(" \"{name}\""), format!(": {name}"), format!(" for {name}")] {
             text = text.replace(&form, "");
         }
@@ -164,7 +165,7 @@ pub fn short_error(text: &str, image: &str) -> String {
     text
 }
 
-/// Names the node before an error that may be its own.
+/// Prefixes an error with the node's host name, if the error may be specific to that node.
 fn on_node(world: &World, node: Option<&NodeId>, error: String) -> String {
     let is_anywhere = reports_exit(&error) || (Reason::of(&error) == Reason::Pull && !reports_full_disk(&error));
     match node.and_then(|id| world.nodes.get(id)) {
@@ -173,7 +174,7 @@ fn on_node(world: &World, node: Option<&NodeId>, error: String) -> String {
     }
 }
 
-/// Describes a trouble, also one that is over.
+/// Describes a service's failures in one line, even if the service has recovered.
 pub(super) fn of_trouble(trouble: &Trouble<'_>) -> String {
     let Trouble { world, service, health, .. } = *trouble;
     if !trouble.is_replaced

@@ -1,4 +1,5 @@
-//! What has to be explained: the failures of one service, when they began, and the deploy before them.
+//! Defines [`Trouble`], the input of a diagnosis: the failed tasks of one service, the time when the failures began,
+//! and the deploy that preceded them.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -21,18 +22,19 @@ pub(in crate::diagnosis) struct Trouble<'a> {
     pub service: &'a Service,
     pub health: &'a Health,
     pub timeline: Timeline<'a>,
-    /// The newest first.
+    /// The failed tasks, the newest first.
     pub failures: Vec<&'a Task>,
     pub began: Beginning,
     pub deploy: Option<Deploy<'a>>,
-    /// Set if the failures are those of a revision that the service no longer has.
+    /// True if the failed tasks belong to a revision that the service no longer has.
     pub is_replaced: bool,
-    /// Set if it is known to have returned to the revision before that one.
+    /// True if the service is known to have been rolled back to the revision from before the failed tasks.
     pub is_taken_back: bool,
 }
 
 impl<'a> Trouble<'a> {
-    /// `None` for a service that is well, and had no failure lately.
+    /// Collects a service's current or recent failures. Returns `None` if the service is healthy and has had no recent
+    /// failure.
     pub(crate) fn of(world: &'a World, service: &'a Service) -> Option<Self> {
         let health = world.health(&service.id)?;
         let (tasks, now) = (world.tasks(&service.id), world.heard?);
@@ -72,7 +74,8 @@ impl<'a> Trouble<'a> {
                 replaced.is_none() && failures.len() > 2 && tasks.iter().all(|task| task.created >= first.created),
             )
         };
-        // The start of the rollout that the first crashes paused does not put them before the other writes of the deploy.
+        // If the first crashes paused a rollout, the failures are dated to the rollout's start. Other services of the
+        // same deploy may have been updated slightly later, and can still be the cause.
         let is_rollout_start = service.update.as_ref().is_some_and(|update| update.started == Some(at));
         let slack = if is_rollout_start { CERTAIN_DEPLOY } else { SLACK };
         Some(Self {
@@ -88,35 +91,38 @@ impl<'a> Trouble<'a> {
         })
     }
 
-    /// Returns whether its cause is a thing of the past. That of an undone update would strike again.
+    /// True if the service is healthy again and the cause is gone. False after a rollback, because the same update
+    /// would fail again.
     pub(crate) fn is_over(&self) -> bool {
         self.health.state == HealthState::Ok && !self.is_taken_back
     }
 
-    /// Returns whether its clients get no answer from it.
+    /// True if the service is too broken to answer its clients.
     pub(crate) fn is_down(&self) -> bool {
         let health = self.health;
         let serves = health.running > 0 && !health.state.is_loop() && health.state != HealthState::Degraded;
         health.state.is_trouble() && !serves && self.survivors().is_empty()
     }
 
-    /// True if it is a database member whose task runs, but whose PostgreSQL is down or does not replicate.
+    /// True if the service is a database member whose task runs, but whose PostgreSQL is down or does not replicate.
     pub(crate) fn is_broken_member(&self) -> bool {
         let is_reported =
             self.world.membership(self.service).is_some_and(|member| member.is_down || member.is_about_replication);
         self.failures.is_empty() && (is_reported || self.has_never_started())
     }
 
-    /// True if the log of its task shows failed starts of PostgreSQL, and no successful one.
+    /// True if the task's log shows failed starts of PostgreSQL, and no successful start.
     pub(crate) fn has_never_started(&self) -> bool {
         self.postmortem().is_some_and(|found| found.starts.has_never_started())
     }
 
-    /// Returns the task whose log may say why: the one that ended last, else one that does not become healthy or stays down, else
-    /// the one in which Patroni tries to start PostgreSQL.
+    /// Returns the task whose log is most likely to explain the failure.
+    ///
+    /// The first choice is the task that failed last. The second is a task that is stuck in `starting`, or exited and
+    /// was not replaced. The third is the task in which Patroni is trying to start PostgreSQL.
     pub(crate) fn witness(&self) -> Option<&'a Task> {
         let newest = self.failures.first().copied();
-        // Only the connected engine can say whether it killed a container for its memory.
+        // Prefer a task on the current node, because only the connected engine can report an out-of-memory kill.
         let is_near = |task: &&Task| task.exit_code == Some(137) && task.node.as_ref() == Some(&self.world.engine.node);
         if newest.is_some_and(|task| task.exit_code == Some(137)) {
             return self.failures.iter().copied().find(is_near).or(newest);
@@ -124,7 +130,7 @@ impl<'a> Trouble<'a> {
         let tasks = self.world.tasks(&self.service.id).iter();
         let stuck = tasks.filter(|task| matches!(task.state, TaskState::Starting | TaskState::Complete));
         let without_server = || {
-            // Behind a silent server of the control plane, only the replication shows that PostgreSQL is down.
+            // If the control plane's server does not answer, only the replication state shows that PostgreSQL is down.
             let member = self.world.membership(self.service)?;
             (member.is_down || (member.is_about_replication && member.role == "unknown")).then_some(())?;
             self.world.running_tasks(&self.service.id).max_by_key(|task| task.created)
@@ -133,7 +139,8 @@ impl<'a> Trouble<'a> {
         found.filter(|task| !task.lacked_its_image())
     }
 
-    /// Returns the postmortem of a task of this trouble. That of an earlier trouble would mislead.
+    /// Returns the log and container details of a task from these failures. Details from an earlier series of failures
+    /// are ignored, because they would mislead.
     pub(crate) fn postmortem(&self) -> Option<&'a Postmortem> {
         let ((found, read), witness) = (self.world.postmortem(&self.service.id)?, self.witness()?);
         let is_of_revision =
@@ -142,8 +149,8 @@ impl<'a> Trouble<'a> {
         (found.task == witness.id || is_of_series || (read >= self.began.at && is_of_revision)).then_some(found)
     }
 
-    /// Returns the error that says why a task failed. The log of a task that never became healthy ends with its shutdown, so there
-    /// the first error counts.
+    /// Returns the logged error that explains why a task failed. For a task that never became healthy this is the first
+    /// error, because the end of its log shows only the shutdown.
     pub(crate) fn last_words(&self) -> Option<&'a LastWords> {
         let found = self.postmortem()?;
         let never_became_healthy = self.timeline.runs.iter().any(|run| {
@@ -157,7 +164,8 @@ impl<'a> Trouble<'a> {
         self.last_words().map_or(Topic::NoError, |words| words.topic)
     }
 
-    /// Iterates over the times after which its tasks crashed, but for the first: that may have run well before the trouble.
+    /// Iterates over how long each crashed task had been up. The first crash in each slot is skipped, because that task
+    /// may have run well for a long time before the failures began.
     pub(crate) fn crash_times(&self) -> impl Iterator<Item = Duration> {
         let slots = self.timeline.slots().map(|slot| {
             slot.iter().filter(|run| run.is_current && run.has_failed()).rev().skip(1).filter(|run| !run.has_lasted)
@@ -165,14 +173,16 @@ impl<'a> Trouble<'a> {
         slots.flatten().map(|run| run.uptime.at_most).collect::<Vec<_>>().into_iter()
     }
 
-    /// Returns the tasks with the failing revision that have clearly outlived the newest failure.
+    /// Returns the tasks of the failing revision that have clearly outlived the newest failure.
     pub(crate) fn survivors(&self) -> Vec<&'a Task> {
         let is_failing = self.failures.first().is_some_and(|task| self.service.is_revision_of(task));
         self.timeline.survivors().filter(|_| is_failing).collect()
     }
 
-    /// Returns those of them that started after its last deploy. One that a rollback has kept does not show that its revision can
-    /// still start: the release in between may have migrated its database.
+    /// Returns the working tasks of the failing revision that were created after the last deploy.
+    ///
+    /// A task that a rollback left in place does not prove that its revision can still start, because the release in
+    /// between may have migrated the database.
     pub(crate) fn later_survivors(&self) -> Vec<&'a Task> {
         let deployed = self.deploy.as_ref().map(|deploy| deploy.at.before(SLACK));
         self.survivors().into_iter().filter(|task| task.created >= deployed).collect()
@@ -190,13 +200,14 @@ impl<'a> Trouble<'a> {
         self.timeline.runs.iter().find(|run| run.task.id == task.id)
     }
 
-    /// Returns whether the engine completed the deploy, which it would not have if tasks had failed as soon as they do now.
+    /// True if Docker completed the last deploy, although tasks now fail within the update's monitor period. The
+    /// revision must therefore have worked at first.
     pub(crate) fn passed_monitor(&self) -> bool {
         let is_completed = self.service.update.as_ref().is_some_and(|update| update.state == UpdateState::Completed);
         self.service.has_new_revision() && is_completed && self.fails_within_monitor()
     }
 
-    /// Returns whether its tasks fail so soon that the engine would stop a rollout for it.
+    /// True if the tasks fail within the update's monitor period, so that Docker would stop a rollout.
     pub(crate) fn fails_within_monitor(&self) -> bool {
         let service = self.service;
         let policy = &service.policy;
@@ -207,7 +218,8 @@ impl<'a> Trouble<'a> {
         is_watched && is_quick
     }
 
-    /// Returns for how long the revision of a deploy can have run before the trouble. Its tasks may have waited for old ones to stop.
+    /// Returns the longest time that the deployed revision can have run before the failures began. Time that its first
+    /// task spent waiting for an old task to stop does not count.
     pub(crate) fn quiet_time(&self, deployed: Time) -> Duration {
         let own =
             self.timeline.runs.iter().filter(|run| run.is_current && run.task.created >= Some(deployed.before(SLACK)));
@@ -222,7 +234,8 @@ impl<'a> Trouble<'a> {
     }
 }
 
-/// Returns whether a service was failing when a deploy came. Earlier failures of the image that it brings do not count.
+/// True if a service was already failing when a deploy was made. Earlier failures of the image that the deploy
+/// introduced do not count.
 pub(super) fn was_failing(world: &World, timeline: &Timeline<'_>, deploy: &Deploy<'_>) -> bool {
     let (service, written) = (timeline.service, deploy.at);
     let listed = timeline.runs.iter().filter(|run| run.has_crashed() && !run.has_lasted);

@@ -1,4 +1,4 @@
-//! What happened to a service that a failing one uses.
+//! Describes what happened to a service that a failing service depends on, such as a deploy, a restart or an outage.
 
 use crate::diagnosis::Remedy;
 use crate::diagnosis::remedy::{advice, step};
@@ -11,15 +11,15 @@ use crate::world::Undo;
 #[derive(Clone)]
 pub(super) struct UsedService<'a> {
     pub name: &'a str,
-    /// `None` if it does not exist.
+    /// `None` if the service was removed or never existed.
     pub service: Option<&'a Service>,
     pub event: Event<'a>,
     pub at: Option<Time>,
-    /// The services between the victim and it.
+    /// The services through which the failing service depends on this service. Empty for a direct dependency.
     pub through: Vec<&'a str>,
-    /// Set if another of its clients fails too.
+    /// True if another client of this service is failing too.
     pub fails_others: bool,
-    /// Set if the event is a change that ended its own failures.
+    /// True if the event is a deploy that was made while this service was failing.
     pub is_repair: bool,
     pub undo: Option<Undo>,
 }
@@ -68,14 +68,14 @@ impl<'a> UsedService<'a> {
 pub(super) enum Event<'a> {
     Changed(Box<Deploy<'a>>),
     Restarted,
-    /// It started anew during the trouble, which that may have ended.
+    /// The service restarted while its client was failing, which may have ended the client's failures.
     Returned,
     Fails,
     ScaledToZero,
     Removed,
-    /// No service answers to the name.
+    /// No service has the name that the client tries to resolve.
     Absent,
-    /// It logs errors of its own, which a proxy passes on.
+    /// The service logs errors of its own, which a client such as a proxy passes on.
     LogsErrors,
 }
 

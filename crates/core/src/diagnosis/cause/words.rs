@@ -1,4 +1,4 @@
-//! The words for a suspect, and the next step that follows from it.
+//! Turns each suspect into text for the user, together with a remedy. Start at `Trouble::word`.
 
 use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
@@ -22,7 +22,8 @@ use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::Exposure;
 
 pub(crate) const CONVERTED_DATA: &str = "the newer version may have converted the data";
-/// Neither of the two versions is advised, because both crash.
+/// The advice when a rollback crashes too, possibly because the newer version converted the data. It recommends neither
+/// version as it is.
 pub(crate) const AFTER_CONVERSION: &str = "deploy a fixed newer version, or restore a backup for the older one";
 
 pub(super) struct Worded {
@@ -65,7 +66,7 @@ pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
     }
 }
 
-/// Says what speaks against a suspect that is a change.
+/// Describes the evidence against a suspected deploy or restart. Returns `None` if there is no objection worth showing.
 pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
     Some(match (&suspect.cause, suspect.objection?) {
         (Cause::Service(used), Objection::WorksForOthers) => {
@@ -175,7 +176,7 @@ impl Trouble<'_> {
                          scale back up"
                 );
                 let text = format!("{on} {has} the volume {} with different options", volume.name);
-                // The containers of tasks that never started outlast them, and hold the volume.
+                // The containers of tasks that never started are left behind, and keep the volume in use.
                 let filter = quoted(&format!("volume={}", volume.name));
                 let command =
                     format!("docker ps -aqf {filter} | xargs -r docker rm; docker volume rm {}", quoted(&volume.name));
@@ -257,7 +258,8 @@ impl Trouble<'_> {
         Remedy::ReadLog(self.service.id.clone())
     }
 
-    /// The kernel gives the same error for a script without a `#!` line, so only the registry can prove the cause.
+    /// Describes a program that is not built for the node's platform. The kernel gives the same error for a script
+    /// without a `#!` line, so only the registry's list of platforms can prove this cause.
     fn wrong_platform(&self, facts: &Facts, on: &str) -> Worded {
         let task = self.failures.first();
         let image = task.map_or(self.service.image(), |task| &task.image);
@@ -301,7 +303,7 @@ impl Trouble<'_> {
                 advice(format!("check the program's own memory limit, and what else uses memory on {on}")),
             ),
         };
-        // Another revision may have had another limit.
+        // A replaced revision may have had a different limit.
         let text = format!("the container ran out of memory{}", if self.is_replaced { "" } else { &limit });
         Worded::new(SuspectKind::Memory, name, text, next).certain(is_certain).because(if is_certain {
             "The kernel killed the container.".to_owned()
@@ -377,14 +379,15 @@ impl Trouble<'_> {
         Worded::new(SuspectKind::Node, host, format!("the node {host}"), next).because(reasons.join(" "))
     }
 
-    /// Most engines say `No such image`, whatever kept a node from pulling it.
+    /// Describes why a pull failed, using the registry's answer. Docker's own error is of little use: most versions
+    /// report `No such image` for every failed pull.
     fn image(&self, facts: &Facts, on: &str) -> Worded {
         let image = self.failures.first().map_or(self.service.image(), |task| &task.image);
         let (name, host) = (&self.service.name, ImageRef::parse(image).map(|image| image.host).unwrap_or_default());
-        // Without a digest there is no build to keep.
+        // Without a digest, the redeploy cannot keep the same build.
         let mut flags = if image.contains('@') { Vec::new() } else { vec![Flag::Newest] };
         flags.push(Flag::SendCredentials);
-        // A login alone restarts nothing, and Docker tries the missing tasks again.
+        // Sending credentials restarts no running task, and Docker retries the missing tasks by itself.
         let renew = if self.health.running > 0 && self.health.gave_up.is_none() {
             Command::Set(name.clone(), vec![Flag::SendCredentials])
         } else {

@@ -1,4 +1,4 @@
-//! What the log of a service shows that has kept its tasks through a change, such as a client or a proxy.
+//! Judges the log of a service whose tasks the change did not replace, such as a client or a proxy.
 
 use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
 use crate::change::{Harm, RepairEnd, ServiceEffect};
@@ -8,11 +8,11 @@ use crate::timeline::activity::{Activity, LoggedError, Period, Weight};
 use crate::timeline::limits::ERROR_PATIENCE;
 
 pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Ruling {
-    // The step of a service that failed or was rolled back has said all there is to say.
+    // A service whose step failed or was rolled back has already been reported by that step.
     let is_judged = look.touched.is_some_and(|touched| !touched.may_relapse && touched.disturbs);
     let Some(log) = look.log().filter(|_| !is_judged) else { return ServiceEffect::default().into() };
     let sum = log.sum();
-    // Errors from before the change are left out, or a new failure would look like a continuation of the last one.
+    // Leave out errors from before the change, or a new failure would look like a continuation of an old failure.
     let began = look.change.began.unwrap_or_default();
     let errors = sum.part(Period::since(began)).errors(look.now);
     let is_compared = !sum.covered(Period::before(began)).is_zero();
@@ -34,7 +34,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     ServiceEffect { has_gone_quiet: is_over, ..ServiceEffect::default() }.into()
 }
 
-/// Judges an error that began during the change, and has just occurred. `None` if it is too rare to be worth a word.
+/// Judges an ongoing error that began during the change. Returns `None` if the error is too rare to report.
 fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<LoggedError>) -> Option<Ruling> {
     let marking = Attribution::of_errors(look.world, look.service);
     let marking = marking.filter(|marking| marking.error.is_some_and(|marked| marked.is_like(error)));
@@ -42,7 +42,7 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
     let is_by_job = attribution.blamed_job().is_some();
     let culprits = if is_by_job { Vec::new() } else { look.culprits_of_error(error, &attribution) };
 
-    // No server has to finish its start before the errors of a migration count.
+    // Errors caused by a job, such as a migration, count without the grace period that a restarting server gets.
     let is_certain = attribution.error.is_some()
         && if is_by_job {
             look.is_confirmed(sighted)
@@ -61,7 +61,8 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
     Some(ServiceEffect { harm, culprits, new_error, ..ServiceEffect::default() }.into())
 }
 
-/// A proxy answers with 404 while it has no route to a backend.
+/// Judges a service that has refused requests since the change, as a proxy does with 404 while it has no route to a
+/// backend.
 fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
     let harm = look.refusals(sum).filter(|_| has_proxy_image(look.service) || look.is_close())?;
     if look.now < look.end_of_repair() {
@@ -71,7 +72,7 @@ fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
     Some(ServiceEffect { harm: Some(harm), culprits, ..ServiceEffect::default() }.into())
 }
 
-/// Says what became of the error that the service was logging before the change.
+/// Judges whether the error that a service was logging before the change has stopped.
 fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> Ruling {
     let stopped = look.end_of_error(former, sum);
     if stopped.end == RepairEnd::Helped {

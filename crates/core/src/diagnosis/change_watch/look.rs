@@ -1,4 +1,4 @@
-//! One reading of a watched service, and the questions about it that all parts of the watch share.
+//! Defines [`Look`], a view of one watched service at one moment, with the checks that all parts of the watch share.
 
 use super::ServiceWatch;
 use super::scope::{TouchedService, WatchedChange};
@@ -19,7 +19,7 @@ use crate::world::{RunningLog, UnknownHost, World};
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
 
 pub(super) enum Ruling {
-    /// With what the watch waits for.
+    /// No verdict yet. The text describes what the watch is waiting for.
     Wait(String),
     Done(Box<ServiceEffect>),
 }
@@ -43,19 +43,19 @@ pub(super) struct Look<'a> {
     /// `None` if the change has no step for the service.
     pub touched: Option<&'a TouchedService>,
     pub has_new_tasks: bool,
-    /// The steps that changed a server which its spec names.
+    /// The indexes of the plan's steps that changed a service that this service uses.
     pub uses: Vec<usize>,
     /// The error that the service was logging when the change began.
     pub former: Option<LoggedError>,
     pub watch_began: Time,
     pub now: Time,
     pub may_wait: bool,
-    /// Set if the change is a repair, and a trouble of this service is what it was meant to end.
+    /// True if the change is a repair or rollback that was meant to fix this service's failures.
     pub prompted_change: bool,
 }
 
 impl<'a> Look<'a> {
-    /// `None` if the service no longer exists.
+    /// Returns `None` if the watched service no longer exists.
     pub fn new(
         world: &'a World,
         change: &'a WatchedChange,
@@ -87,12 +87,13 @@ impl<'a> Look<'a> {
         self.change.all_up.unwrap_or(self.watch_began)
     }
 
-    /// Returns when a server that the change restarted has had its time to start. Until then, its clients may fail.
+    /// Returns the time by which a server that the change restarted should be ready. Until then, failures of its
+    /// clients are tolerated.
     pub(super) fn end_of_grace(&self) -> Time {
         self.all_up().after(self.change.grace)
     }
 
-    /// Returns by when a repair has to show an effect in the services that it has not restarted.
+    /// Returns the time by which a repair must show an effect in the services that it did not restart.
     pub(super) fn end_of_repair(&self) -> Time {
         self.all_up().after(self.change.grace.min(USUAL_START))
     }
@@ -101,7 +102,8 @@ impl<'a> Look<'a> {
         Ruling::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
     }
 
-    /// True if the change has only just stopped a service that this one may need.
+    /// True if the change has only just stopped a service that the watched service may need, so a failure may still
+    /// follow.
     pub(super) fn may_yet_miss_server(&self) -> bool {
         let may_be_client = !self.uses.is_empty() || has_proxy_image(self.service);
         self.may_wait
@@ -114,7 +116,8 @@ impl<'a> Look<'a> {
         self.former.is_some() || self.change.failing.contains(&self.service.name)
     }
 
-    /// True if the change has touched the service, a server in its spec, or a server that its error names.
+    /// True if the change touched the watched service, a service that its spec names, or a service that its error
+    /// names.
     pub fn is_close(&self) -> bool {
         let is_named = self.former.as_ref().is_some_and(|error| !self.named_steps(&error.words).is_empty());
         self.touched.is_some() || !self.uses.is_empty() || is_named
@@ -129,7 +132,8 @@ impl<'a> Look<'a> {
             let began = self.change.began?;
             let before = log.sum().part(Period::before(began));
             let mut errors = before.lasting_errors(began);
-            // The rule is the one by which a repair has helped, so the next change does not find the same error again.
+            // The same test decides whether a repair has helped, so the next change does not find an already fixed
+            // error again.
             errors.retain(|error| error.weight == Weight::Firm && !error.would_show(before.stretch_after(error)));
             errors
         };
@@ -143,8 +147,8 @@ impl<'a> Look<'a> {
             .collect()
     }
 
-    /// Lists the steps that something besides timing links to a new failure of the service. An error that names a host decides, and
-    /// otherwise the spec does.
+    /// Lists the steps that are linked to a new failure of the service by more than timing. If the error names a host,
+    /// that host decides. Otherwise, the services in the spec do.
     fn linked_steps(&self, words: Option<&LastWords>) -> Vec<usize> {
         let Some(words) = words else { return self.uses.clone() };
         let named = callees(self.world, self.service, words);
@@ -162,7 +166,7 @@ impl<'a> Look<'a> {
 
     /// Lists the steps that are blamed if the service keeps logging a new error.
     pub(super) fn culprits_of_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> Vec<usize> {
-        // The watch over a backend that logs errors itself decides who is to blame for those.
+        // If the backend logs errors itself, the backend's own watch decides which step is to blame.
         if attribution.root().is_some_and(|(root, _)| self.world.recurring_error(&root.id).is_some()) {
             return Vec::new();
         }
@@ -177,12 +181,13 @@ impl<'a> Look<'a> {
         steps
     }
 
-    /// True if an error has occurred so lately that it may well go on.
+    /// True if an error occurred so recently that it may still be ongoing.
     pub fn is_current(&self, error: &LoggedError) -> bool {
         self.now.since(error.last) <= error.telling_pause()
     }
 
-    /// True if the error that marks the service has occurred again since the watch first saw it. A program may log errors while it warms up.
+    /// True if the service's recurring error has occurred again since the watch first saw it, which `sighted` records.
+    /// The repeat is required because a program may log errors while it warms up.
     pub(super) fn is_confirmed(&self, sighted: &mut Option<LoggedError>) -> bool {
         let Some(error) = self.world.recurring_error(&self.service.id) else { return false };
         sighted.take_if(|sighted| !sighted.is_like(error));
@@ -201,7 +206,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Finds requests that the service served until the change, and has refused ever since.
+    /// Returns the harm if the service used to serve some requests, and has refused them ever since the change.
     pub fn refusals(&self, sum: &Activity) -> Option<Harm> {
         let stopped = stopped_work(self.world, self.service)?;
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
@@ -210,7 +215,7 @@ impl<'a> Look<'a> {
         is_new.then(|| Harm::Refusals { text: format!("the service {}", describe_stopped(stopped)), serves_others })
     }
 
-    /// Says whether the former error has stopped, for a service that has not logged it lately.
+    /// Judges whether the `former` error has stopped for good, for a service that has not logged it recently.
     pub(super) fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
         let after = sum.stretch_after(former);
         let (end, text) = if let Some(why) = describe_unread(self.world, self.service).filter(|_| !sum.is_empty()) {
@@ -239,7 +244,8 @@ impl<'a> Look<'a> {
     }
 }
 
-/// Says that a service still logs errors after a repair. `is_certain` is unset if the watch could not wait for that to be confirmed.
+/// Reports that a service still logs errors after a repair. `is_certain` is false if the watch could not wait for
+/// confirmation.
 pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: bool) -> Repair {
     let what = if error.is_like(former) {
         "the errors continue, so this change did not fix them"
@@ -252,7 +258,7 @@ pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: 
     }
 }
 
-/// The warning about a service that fails for a reason which the change was not meant to end.
+/// Returns the warning for a service that was already failing, for a reason that the change was not meant to fix.
 pub(super) fn still_failing(how: &str) -> String {
     clean(&format!("still failing, as before this change: {how}"))
 }

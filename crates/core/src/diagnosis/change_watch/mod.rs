@@ -1,8 +1,17 @@
-//! The watch at the end of every change. It answers one question: is each service better or worse off than before?
+//! The watch at the end of every change, which finds out whether each service is better or worse off than before. It
+//! runs before the change's ticket ends.
 //!
-//! `scope` chooses the services: the changed ones, their clients, and the rest of the group. For each of them, `tasks` looks for crashes.
-//! Then `new_tasks` compares the log of replaced tasks with that of the old ones, or `kept_tasks` compares one log before and after the
-//! change. Start reading at [`ChangeWatch::judge`]. The engine reads the swarm between two calls of it.
+//! Start at [`ChangeWatch::judge`]. The executor reads the swarm again between calls to that method.
+//!
+//! `scope` chooses the services: the changed services, their clients, and the rest of the group. For each service,
+//! `tasks` first looks for crashes. Then `new_tasks` compares the logs of new tasks with those of the tasks that they
+//! replaced, or `kept_tasks` compares the same log before and after the change. `look` has the checks that these
+//! modules share. The watch uses the same `Attribution` as the console and `why`, and gives each service a
+//! `ServiceEffect`.
+//!
+//! The engine crate's `execute/effects.rs` fails the steps that did harm, so that the usual failure policy rolls them
+//! back. If that rollback fails, `change/next/fallback.rs` returns to the version that was serving. A deploy also has a
+//! step for each client, which makes the deploy's removals wait.
 
 mod kept_tasks;
 mod look;
@@ -30,20 +39,21 @@ pub struct ChangeWatch {
     change: WatchedChange,
     began: Time,
     open: Vec<ServiceWatch>,
-    /// Set if a changed service or one of its clients was failing. A repair is then about that trouble, and not about any other.
+    /// True if a changed service or one of its clients was failing before the change. A repair is then judged by those
+    /// failures only.
     has_own_trouble: bool,
     effects: BTreeMap<String, ServiceEffect>,
 }
 
-/// What the watch remembers about one service.
+/// The state that the watch keeps about one service between readings of the swarm.
 struct ServiceWatch {
     id: ServiceId,
     has_new_tasks: bool,
-    /// The steps that changed a server which its spec names.
+    /// The indexes of the plan's steps that changed a service that this service uses.
     uses: Vec<usize>,
-    /// The error that it was logging when the change began.
+    /// The error that the service was logging when the change began.
     former: Option<LoggedError>,
-    /// The error that marks it, as it was first seen.
+    /// The service's recurring error, as it was when the watch first saw it.
     sighted: Option<LoggedError>,
 }
 
@@ -60,18 +70,19 @@ impl ChangeWatch {
         Self { change, began: now, open, has_own_trouble: false, effects: BTreeMap::new() }
     }
 
-    /// Lists the services that are not judged yet.
+    /// Lists the services that are still being watched.
     pub fn services(&self) -> Vec<ServiceId> {
         self.open.iter().map(|watch| watch.id.clone()).collect()
     }
 
-    /// Asks for what is new in the logs, and once for the logs of replaced tasks.
+    /// Returns the queries for the new log lines of the watched services. The logs of replaced tasks are requested only
+    /// once.
     pub fn log_queries(&self, world: &World) -> Vec<LogQuery> {
         let query = |(watch, service): (&ServiceWatch, &Service)| {
             let mut query = log_query(world, service)?;
             let has_baseline = world.running_log(&service.id).is_some_and(|log| log.baseline.is_some());
             if watch.has_new_tasks && !has_baseline {
-                // After a takeover on another machine, the service's own update may be dated earlier than the change.
+                // If another machine took over the change, the service's update may be dated before the change began.
                 let updated = service.last_update().filter(|_| !self.change.is_restart);
                 let written = self.change.began.map(|began| updated.map_or(began, |own| own.min(began)));
                 let first_write = written.unwrap_or_else(|| first_write(world, service));
@@ -82,7 +93,8 @@ impl ChangeWatch {
         self.each(world).filter_map(query).collect()
     }
 
-    /// Lists the services whose task histories are needed. A crash shows as a task that is younger than the change, or as a missing one.
+    /// Lists the watched services that may have crashed, and whose task histories are therefore needed. The sign of a
+    /// crash is a missing task, or a task that is newer than the change.
     pub fn restarted(&self, world: &World) -> Vec<ServiceId> {
         let has_restarted = |service: &Service| {
             let since = self.change.touched.get(&service.name).map_or(self.change.began, |touched| touched.done_at);
@@ -91,7 +103,8 @@ impl ChangeWatch {
         self.each(world).filter(|(_, service)| has_restarted(service)).map(|(watch, _)| watch.id.clone()).collect()
     }
 
-    /// Lists the services with a trouble that may be new or that a repair was meant to end, so its cause is looked into.
+    /// Lists the watched services that need a diagnosis, because their failures may be new or the change was meant to
+    /// fix them.
     pub fn suspects(&self, world: &World) -> Vec<ServiceId> {
         let is_suspect = |(watch, service): &(&ServiceWatch, &Service)| {
             let error = world.recurring_error(&service.id);
@@ -107,14 +120,15 @@ impl ChangeWatch {
         self.open.iter().filter_map(|watch| Some((watch, world.services.get(&watch.id)?)))
     }
 
-    /// Judges the services by what was read, and says what the watch waits for. `None` once there is nothing to wait for.
+    /// Judges the watched services by what has been read so far. Returns a description of what the watch is waiting
+    /// for, or `None` once there is nothing left to wait for.
     pub fn judge(&mut self, world: &World, now: Time) -> Option<String> {
         let may_wait =
             self.change.patience > Patience::None && now.since(self.began) < self.change.grace + LONGEST_WATCH;
         self.judge_all(world, now, may_wait)
     }
 
-    /// Ends the watch with what is known by now. The result is by the names of the services.
+    /// Ends the watch without further waiting, and returns the effects of the change by service name.
     pub fn end(mut self, world: &World, now: Time) -> BTreeMap<String, ServiceEffect> {
         self.judge_all(world, now, false);
         self.effects

@@ -1,4 +1,5 @@
-//! What the log of a service shows whose tasks a change has replaced. The log of the old tasks says what is new.
+//! Judges the log of a service whose tasks the change replaced. A comparison with the log of the old tasks shows which
+//! errors are new.
 
 use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
 use super::scope::Patience;
@@ -24,7 +25,8 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     logs.wait().filter(|_| may_wait && !is_decided).unwrap_or_else(|| logs.effect().into())
 }
 
-/// Many programs log nothing, and no change claims that their logs were checked.
+/// Returns a warning if the service's log could not be checked. An empty log gets no warning, because many programs log
+/// nothing and no change claims to have checked such a log.
 fn unread(look: &Look<'_>) -> Option<String> {
     let is_told =
         look.change.patience == Patience::ForRequests && look.world.why_unread(look.service) != Some(Unread::Empty);
@@ -34,31 +36,32 @@ fn unread(look: &Look<'_>) -> Option<String> {
 struct NewTasks<'a> {
     look: &'a Look<'a>,
     log: &'a RunningLog,
-    /// Of the error that marks the service.
+    /// What is blamed for the service's recurring error.
     attribution: Attribution<'a>,
     sum: Activity,
-    /// Set if that error has occurred again during the watch.
+    /// True if the service's recurring error has occurred again during the watch.
     is_confirmed: bool,
 }
 
 impl NewTasks<'_> {
-    /// Returns the error that the change was meant to end.
+    /// Returns the error that the change was meant to fix, if any.
     fn error_to_end(&self) -> Option<&LoggedError> {
         self.look.former.as_ref().filter(|_| self.look.prompted_change)
     }
 
-    /// True if the revision itself, or a job of the change, is blamed for the error that marks the service.
+    /// True if the new revision, or a job, is blamed for the service's recurring error.
     fn is_revision_blamed(&self) -> bool {
         self.attribution.blamed_job().is_some() || (self.attribution.came_with_deploy() && !self.look.change.is_restart)
     }
 
-    /// True if the watch is over once the error that marks the service is confirmed.
+    /// True if a confirmed repeat of the service's recurring error settles the verdict, so that the watch need not wait
+    /// any longer.
     fn is_marking_decisive(&self) -> bool {
         self.error_to_end().is_some() || self.is_revision_blamed()
     }
 
-    /// Lists the steps that are blamed for an error which came with the new tasks, but is about another service or may pass by itself.
-    /// Such an error counts only if it outlasts the grace.
+    /// Lists the steps that are blamed for an error that began with the new tasks, but is about another service or may
+    /// stop by itself. Such an error counts only if it outlasts the grace period.
     fn late_culprits(&self) -> Vec<usize> {
         let is_new =
             |error: &&LoggedError| ErrorOnset::of(error) == ErrorOnset::WithDeploy && self.look.is_current(error);
@@ -95,11 +98,11 @@ impl NewTasks<'_> {
         (awaits_requests && self.lacks_requests()).then(|| Ruling::wait("waiting for requests to the new tasks"))
     }
 
-    /// True if an error may yet decide the outcome.
+    /// True if an error may still decide the verdict, so that the watch should wait to see whether it repeats.
     fn is_open(&self, error: &LoggedError) -> bool {
         let look = self.look;
         let is_recent = look.now.since(error.last) < ERROR_PATIENCE;
-        // A visitor's request is no part of a start.
+        // A failed request from a visitor is never just startup noise.
         let is_after_start = error.is_of_visits() || error.last >= look.watch_began.before(JUST_NOW);
         let has_stopped = error.recurs() && error.would_show(self.sum.stretch_after(error));
         if !matches!(error.weight, Weight::Firm | Weight::Seldom) || !is_recent || !is_after_start || has_stopped {
@@ -109,7 +112,7 @@ impl NewTasks<'_> {
         if self.attribution.error.is_some_and(|marking| marking.is_like(error)) {
             return self.is_marking_decisive();
         }
-        // The error has come too seldom so far, or has paused.
+        // An error that does not count yet, because it was too rare or has paused, may still be worth waiting for.
         if error.weight == Weight::Firm && error.goes_on() {
             false
         } else if self.error_to_end().is_some_and(|former| former.is_like(error)) {
@@ -127,13 +130,14 @@ impl NewTasks<'_> {
         self.log.baseline.as_ref().and_then(|baseline| Some((baseline.read()?, baseline.first_write)))
     }
 
-    /// True while the new tasks have only refused a path that the old ones served. A proxy does that until it has found its backends.
+    /// True if the new tasks have so far refused a path that the old tasks served, but still have time to recover. A
+    /// proxy refuses requests until it has found its backends.
     fn may_refuse_for_good(&self) -> bool {
         self.look.now < self.look.end_of_repair()
             && self.old_log().is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
     }
 
-    /// True if the new tasks have yet to get the requests that the old ones got regularly.
+    /// True if the new tasks have not yet received the requests that the old tasks received regularly.
     fn lacks_requests(&self) -> bool {
         let Some((old, end)) = self.old_log() else { return false };
         let before = Period::ending(end, SPAN);
@@ -177,7 +181,8 @@ impl NewTasks<'_> {
         effect
     }
 
-    /// An error that has not occurred since all tasks were up was for want of a service that was still starting.
+    /// True if an error is not older than the deploy, and has occurred since all new tasks came up. An error that
+    /// stopped earlier is put down to a service that was still starting.
     fn is_new(&self, error: &LoggedError) -> bool {
         ErrorOnset::of(error) != ErrorOnset::Older && Some(error.last) >= self.look.change.all_up
     }
@@ -200,7 +205,8 @@ impl NewTasks<'_> {
         effect.harm = is_blamed.then_some(Harm::Errors);
     }
 
-    /// Says how the new tasks have answered requests, or that they log the same error as the old ones.
+    /// Adds to `effect` how the new tasks have answered requests, or a warning that they log the same error as the old
+    /// tasks.
     fn add_requests(&self, effect: &mut ServiceEffect) {
         let Self { look, log, .. } = *self;
         let requests = self.sum.visits(Period::since(look.now.before(SPAN)));

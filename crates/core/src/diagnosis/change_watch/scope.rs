@@ -1,4 +1,5 @@
-//! Which services are watched at the end of a change, and what the watch has to know about that change.
+//! Chooses the services to watch at the end of a change, and collects what the watch needs to know about that change.
+//! Start at [`WatchedChange::of`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,51 +12,54 @@ use crate::time::Time;
 use crate::timeline::limits::USUAL_START;
 use crate::world::World;
 
-/// The most services that are watched besides those that the change has touched. Clients come first.
+/// The maximum number of services that are watched in addition to the changed services. Clients have priority.
 const UNTOUCHED: usize = 60;
 
-/// For what a watch waits. Each level includes the ones before it.
+/// What the watch at the end of a change is willing to wait for. Each level includes the previous levels.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Patience {
-    /// The watch looks once, so it blames the change for nothing.
+    /// The watch looks only once, so it never blames the change.
     None,
-    /// It waits until the other services have recovered from a change that was undone.
+    /// The watch waits until the other services have recovered from a change that was rolled back.
     ForRecovery,
-    /// It waits while there is a sign of trouble, so a healthy change takes no longer.
+    /// The watch waits only while there is a sign of a problem, so a healthy change takes no extra time.
     ForTrouble,
-    /// It also waits for the requests that the old tasks used to get.
+    /// The watch also waits until the new tasks get the requests that the old tasks used to get.
     #[default]
     ForRequests,
 }
 
-/// A repair fails if the trouble goes on that it was meant to end.
+/// Why a change was made. A repair or rollback fails if the problem that it was meant to fix continues.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Purpose {
     #[default]
     Routine,
-    /// A restart, a new setting, or an update of a failing service. It is about the changed services and their clients, or else a proxy.
+    /// A restart, a hotfix, or an update of a failing service. It is meant to fix the changed services and their
+    /// clients or, if none of them was failing, a proxy.
     Repair,
-    /// Nobody rolls back as a matter of routine, so if none of those services was failing, any trouble in the group is the reason.
+    /// A rollback is never routine. If neither the changed services nor their clients were failing, any problem in the
+    /// group is taken as its reason.
     Rollback,
 }
 
 #[derive(Clone, Debug, Default)]
 pub struct WatchedChange {
-    /// `None` for the change of another tool.
+    /// When the change began, or `None` if another tool made the change.
     pub began: Option<Time>,
-    /// Since when all new tasks have been up; `None` if this process did not see them start.
+    /// The time since which all new tasks have been up, or `None` if this process did not see them start.
     pub all_up: Option<Time>,
     pub patience: Patience,
-    /// For how long after `all_up` the clients of a server that is still starting may fail.
+    /// How long after `all_up` the failures of clients are tolerated, because their server may still be starting.
     pub(super) grace: Duration,
-    /// Until when the clients of a stopped service are watched. A stop has no settle time of its own, in which they could fail.
+    /// The time until which the clients of a stopped service are watched. A stop has no settle time of its own in which
+    /// their failures would show.
     pub(super) clients_settle_at: Option<Time>,
     pub(super) purpose: Purpose,
-    /// Set if it restarts or moves tasks without changing their revision.
+    /// True if the change restarts or moves tasks without changing their revision.
     pub(super) is_restart: bool,
-    /// Set if it has run a job, which may have broken any service of the group.
+    /// True if the change ran a job, which may have broken any service in the group.
     pub(super) has_run_job: bool,
-    /// `None` if only the touched services are watched.
+    /// The group whose other services are watched too, or `None` if only the changed services are watched.
     group: Option<GroupKey>,
     pub(super) touched: BTreeMap<String, TouchedService>,
     /// The names of the services whose tasks were failing when the change began.
@@ -64,26 +68,27 @@ pub struct WatchedChange {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TouchedService {
-    /// `None` for the change of another tool.
+    /// The index of the plan's step for this service, or `None` if another tool made the change.
     pub step: Option<usize>,
-    /// Set if the step may have disturbed the service's clients.
+    /// True if the step may have disturbed the service's clients.
     pub disturbs: bool,
-    /// Set if its tasks were replaced, and their logs have yet to be compared with those of the old tasks.
+    /// True if the service's tasks were replaced, and the new logs still have to be compared with the old logs.
     pub has_new_tasks: bool,
-    /// Set if the service worked before, and its step is done. A later crash then counts against the change.
+    /// True if the service worked before the change, and its step is done. A later crash then counts against the
+    /// change.
     pub may_relapse: bool,
     pub done_at: Option<Time>,
 }
 
-/// A service that is watched.
 pub(super) struct WatchedService<'a> {
     pub service: &'a Service,
-    /// The steps that may have disturbed a server which its spec names, directly or through other services.
+    /// The indexes of the steps that may have disturbed a service that this service uses, directly or through other
+    /// services.
     pub uses: Vec<usize>,
 }
 
 impl WatchedChange {
-    /// Describes another tool's deploy of the services with these names.
+    /// Creates the scope for watching a deploy that another tool made to the named services.
     pub fn by_other_tool<S: AsRef<str>>(services: &[S]) -> Self {
         let touched =
             TouchedService { step: None, disturbs: true, has_new_tasks: true, may_relapse: false, done_at: None };
@@ -99,7 +104,7 @@ impl WatchedChange {
             if own.state == StepState::Untouched || own.is_refused {
                 continue;
             }
-            // The deploy has been rolled back for this client, which may have recovered since.
+            // The deploy was rolled back because this client failed, although the client may have recovered since.
             if step.watches_client() && own.state == StepState::Failed {
                 failing.insert(step.name.clone());
                 continue;
@@ -116,7 +121,8 @@ impl WatchedChange {
                 let is_server = step.may_relapse() || step.watches_client();
                 touched.insert(step.name.clone(), service(&step.name, replaces_tasks(step), is_server));
             }
-            // A plan warns about the tasks that a drain leaves without a node, so only those that move count.
+            // Only tasks that move count, because the plan already warns about tasks that a drain leaves without a
+            // node.
             for task in step.forecast().iter().filter(|task| task.has_to_move()) {
                 touched.insert(task.service.clone(), service(&task.service, true, true));
             }
@@ -138,14 +144,15 @@ impl WatchedChange {
         }
     }
 
-    /// Turns the watch into one over the rollback of a change that broke these services.
+    /// Adapts the scope to watch the rollback of this change. The rollback began at `since`, and is meant to fix the
+    /// `broken` services.
     #[must_use]
     pub fn undone_for(mut self, broken: impl Iterator<Item = String>, since: Time) -> Self {
         self.failing.extend(broken);
         Self { began: Some(since), purpose: Purpose::Repair, ..self }
     }
 
-    /// Leaves out the services that the change has not touched.
+    /// Restricts the watch to the services that the change touched.
     #[must_use]
     pub fn without_neighbours(self) -> Self {
         Self { group: None, ..self }
@@ -156,7 +163,6 @@ impl WatchedChange {
         self.touched.iter().filter(|(_, touched)| touched.has_new_tasks).map(|(name, _)| name)
     }
 
-    /// True if there is no service to watch, whatever the swarm looks like.
     pub fn is_empty(&self) -> bool {
         self.replaced().next().is_none() && (self.group.is_none() || self.touched.is_empty())
     }
@@ -195,7 +201,8 @@ fn replaces_tasks(step: &Step) -> bool {
     step.settles() && step.rolls_out() && !only_scales && step.effect.restarts + step.effect.starts > 0
 }
 
-/// A stack file or a refresh is applied whatever is failing, so neither counts as a repair.
+/// Classifies a plan as routine, a repair or a rollback. A stack deploy or a refresh is applied whether or not anything
+/// is failing, so neither counts as a repair.
 fn purpose(plan: &Plan) -> Purpose {
     let mends = |step: &Step| {
         plan.before.failing.contains(&step.name) || step.replicas().is_some_and(|replicas| replicas.from == 0)
@@ -213,8 +220,10 @@ fn purpose(plan: &Plan) -> Purpose {
     }
 }
 
-/// Without a health check, nothing shows when a server is ready. An update gives it the whole stuck time, as a deploy does, because a
-/// wrong verdict would roll that update back.
+/// Returns how long the failures of clients are tolerated after a plan's new tasks are up.
+///
+/// Without a health check, nothing shows when a server is ready. An update then allows the whole `stuck` time, as a
+/// deploy does, because a wrong verdict would roll the update back.
 fn grace(plan: &Plan, stuck: Duration) -> Duration {
     let steps = || plan.active().map(|(_, step)| step);
     let is_unchecked =
@@ -228,8 +237,11 @@ fn grace(plan: &Plan, stuck: Duration) -> Duration {
     }
 }
 
-/// Lists the services that may suffer from a change of some servers in a group: their clients, the proxies in their networks, and the
-/// rest of the group. A proxy names its backends in a file that pinnace does not read, and is often in a stack of its own.
+/// Lists the services that a change to `servers` may harm: their clients, the proxies on their networks, and the rest
+/// of the group.
+///
+/// Proxies are found by network, because a proxy lists its backends in a file that pinnace does not read, and often has
+/// a stack of its own.
 pub(crate) fn neighbours<'a>(world: &'a World, group: &GroupKey, servers: &[&'a Service]) -> Vec<&'a Service> {
     let mut all = clients(world, servers);
     let networks: BTreeSet<&str> =
@@ -243,13 +255,14 @@ pub(crate) fn neighbours<'a>(world: &'a World, group: &GroupKey, servers: &[&'a 
     all
 }
 
-/// Lists the services whose specs name one of these servers, and their clients in turn.
+/// Lists the services whose specs name one of the `servers`, and recursively the clients of those services.
 fn clients<'a>(world: &'a World, servers: &[&'a Service]) -> Vec<&'a Service> {
     let mut seen: BTreeSet<_> = servers.iter().map(|server| &server.id).collect();
     let mut all = servers.to_vec();
     let mut next = 0;
     while let Some(server) = all.get(next).copied().filter(|_| all.len() < servers.len() + UNTOUCHED) {
-        // A database often has a variable with the name of its application, and is no client for that.
+        // A database often has an environment variable with its application's name, which does not make the database a
+        // client.
         let found = world.clients_of(server).filter(|client| Database::server(client).is_none());
         all.extend(found.filter(|client| seen.insert(&client.id)));
         next += 1;

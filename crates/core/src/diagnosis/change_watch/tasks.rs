@@ -1,5 +1,5 @@
-//! Whether the tasks of a watched service crash. A step judges the tasks of its own service, so this is about the time after the step,
-//! and about the services that have no step.
+//! Checks whether the tasks of a watched service crash. Each step already judges the tasks of its own service, so this
+//! module covers the time after the step, and the services that have no step.
 
 use super::look::{Look, Ruling, still_failing};
 use super::scope::WatchedChange;
@@ -12,7 +12,8 @@ use crate::timeline::limits::SETTLED;
 use crate::timeline::{Health, Run, Workload};
 use crate::world::World;
 
-/// `None` if the tasks give nothing to report, so the log decides.
+/// Judges a watched service by its tasks. Returns `None` if the tasks show nothing to report, in which case the log
+/// decides.
 pub(super) fn judge(look: &Look<'_>) -> Option<Ruling> {
     let Look { world, service, change, .. } = *look;
     let health = world.health(&service.id).filter(|health| health.workload == Workload::Server)?;
@@ -39,7 +40,8 @@ pub(super) fn judge(look: &Look<'_>) -> Option<Ruling> {
     Some(effect.into())
 }
 
-/// The plan lists the services that were failing. Others may have begun to fail between the plan and its start.
+/// True if a service was already failing when the change began. The plan's list of failing services is not enough,
+/// because a service may begin to fail between planning and applying.
 fn was_failing(world: &World, service: &Service, change: &WatchedChange) -> bool {
     let began = change.began.unwrap_or_default();
     let runs = world.timeline(service).runs;
@@ -65,13 +67,14 @@ fn has_recovered(look: &Look<'_>, health: &Health) -> bool {
         && timeline.have_all_run_for(timeline.repair_watch_of_change(look.change.began).length(SETTLED))
 }
 
-/// True if a task of the service has crashed after a time, or is still missing then. A task that runs may yet stay up.
+/// True if a task of the service crashed after `time`, or if a task is still missing after `time`. A running task does
+/// not count, because it may stay up.
 fn is_down_since(look: &Look<'_>, health: &Health, time: Time) -> bool {
     let is_missing = look.now >= time && health.running < health.desired;
     is_missing || look.world.timeline(look.service).has_failed_since(Some(time))
 }
 
-/// Says what became of a service whose tasks were failing before the change.
+/// Judges whether a service that was failing before the change has recovered.
 fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     let repair =
         |end, text| Some(ServiceEffect { repair: Some(Repair { end, text }), ..ServiceEffect::default() }.into());
@@ -85,7 +88,7 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
     }
 
     let how = describe_failure(look, health);
-    // No change of another service gives a task a node, or ends a pause.
+    // A change to another service cannot fix a pending task or a paused update.
     let crashes = health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Ok);
     if !look.prompted_change || !crashes {
         let may_be_recovering = crashes && look.is_close() && !is_down_since(look, health, look.watch_began);

@@ -1,4 +1,4 @@
-//! Chooses the events that may bear on a service's trouble.
+//! Chooses the recent events that may be related to a service's problem, such as deploys, restarts and node outages.
 
 use std::collections::BTreeSet;
 
@@ -12,14 +12,14 @@ use crate::time::{Time, age};
 use crate::timeline::limits::{UNATTENDED, USUAL_START};
 use crate::world::World;
 
-/// The most events that are shown.
+/// The maximum number of events that are shown for one service.
 const EVENTS: usize = 6;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Happening {
     pub at: Time,
     pub text: String,
-    /// The text without the details, if the cause describes the same deploy.
+    /// A shorter text to show if this event is the deploy that is already described as the cause.
     #[serde(skip)]
     pub(super) beside_cause: Option<String>,
 }
@@ -39,12 +39,13 @@ impl Happening {
     }
 }
 
-/// Lists the times at which a node was down, as far as they are known.
+/// Lists the known outages of a node.
 pub fn absences(world: &World, node: &Node) -> Vec<Happening> {
     recent::outages(world, node).iter().map(|event| Happening::of(event, &Attribution::default())).collect()
 }
 
-/// Chooses what happened in the hour before the trouble, and since. The nearer a service is, the likelier its events are kept.
+/// Chooses the events from the hour before a service's problem began until now. If there are too many, the events of
+/// more closely related services are kept.
 pub(super) fn around<'a>(
     world: &'a World,
     service: &'a Service,

@@ -1,4 +1,5 @@
-//! The facts about the hosts that an error names: whose they are, where they run, and what they log themselves.
+//! Describes the hosts that an error names: which service each host belongs to, where that service runs, and what it
+//! logs.
 
 use std::net::Ipv4Addr;
 
@@ -12,7 +13,7 @@ use crate::text::clean;
 use crate::timeline::limits::TELLING_COUNT;
 use crate::world::{UnknownHost, World};
 
-/// Lists the facts about the services that an error names. `tasks` are those that logged the error.
+/// Lists the facts about the services that an error names. `tasks` are the client's tasks that logged the error.
 pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks: &[&Task]) -> Vec<String> {
     let call = FailingCall::of(world, client, words, tasks);
     let mut facts = Vec::new();
@@ -30,11 +31,13 @@ pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks:
     facts.iter().map(|fact| clean(fact)).collect()
 }
 
-/// Lists the facts about the names and addresses in an error that belong to no service, unless a suspect explains them.
+/// Lists the facts about the host names and IP addresses in an error that belong to no service. A name that is already
+/// reported as a cause is left out.
 pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blamed: &Attribution<'_>) -> Vec<String> {
     let mut facts: Vec<String> =
         words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
-    // A proxy's error also names the site that its visitor asked for.
+    // A proxy's error also names the site that the visitor requested, so an outside host counts only if no service is
+    // named.
     let names_service = !words.owners.is_empty() || !callees(world, client, words).is_empty();
     facts.extend(world.unknown_hosts(client, words).into_iter().filter_map(|host| match host {
         UnknownHost::Outside(name) if !names_service => Some(format!("{name} is outside the swarm")),
@@ -46,7 +49,7 @@ pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blam
     facts.iter().take(2).map(|fact| clean(fact)).collect()
 }
 
-/// `None` for the address of a service or a task.
+/// Describes an IP address from an error. Returns `None` if the address belongs to a service or a task.
 fn describe_address(world: &World, client: &Service, words: &LastWords, ip: Ipv4Addr) -> Option<String> {
     let text = ip.to_string();
     if world.answering(client, HostName::of(&text)).next().is_some() {

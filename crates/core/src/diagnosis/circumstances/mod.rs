@@ -1,4 +1,7 @@
-//! The facts around a service, whatever its cause is: where it fails, what its error names, and what happened lately.
+//! Lists the facts around a service's problem, whatever the cause: where the service fails, what its error names, and
+//! what happened recently.
+//!
+//! Start at [`Circumstances::of`]. `hosts` describes the hosts in an error, and `events` chooses the recent events.
 
 mod events;
 mod hosts;
@@ -31,26 +34,26 @@ pub use events::{Happening, absences};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Circumstances {
-    /// The error that a running task keeps writing, with its rate.
+    /// The error that running tasks keep logging, with its rate.
     pub recurring_error: Option<String>,
     /// The share of requests that fail, and what the previous revision logged.
     pub error_evidence: Option<String>,
-    /// Who is blamed for that error, and why.
+    /// What is blamed for the recurring error, and why.
     pub error_cause: Option<String>,
-    /// What else its log shows: its requests, errors that have stopped or do not count, and work that has stopped.
+    /// Other findings in the log: request counts, errors that are minor or have stopped, and work that has stopped.
     pub quiet: Vec<String>,
-    /// What the hosts in its error are.
+    /// One sentence for each fact about the hosts that the service's error names.
     pub hosts: Vec<String>,
-    /// How many of those, from the first on, are about services. The activity chart shows the same.
+    /// How many of the first entries in `hosts` are about services. The activity chart already shows those facts.
     #[serde(skip)]
     server_facts: usize,
-    /// Where it fails, and where it works.
+    /// The nodes on which the service fails, and the nodes on which it works.
     pub places: Option<String>,
-    /// What else bears on it.
+    /// Other relevant facts, such as placement constraints or a full disk.
     pub facts: Vec<String>,
-    /// The oldest first.
+    /// Recent events that may be related to the problem, the oldest first.
     pub events: Vec<Happening>,
-    /// The time of the oldest event that the engine remembers. What is older is known only from specs and tasks.
+    /// The time of the oldest event that Docker still has. Anything earlier is known only from specs and tasks.
     pub known_since: Option<Time>,
 }
 
@@ -108,7 +111,7 @@ impl Circumstances {
         *self == Self::default()
     }
 
-    /// Returns all of it as labelled lines. One without a label continues the line before.
+    /// Returns all circumstances as labelled lines. A line with an empty label continues the previous line.
     pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
         labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
             .chain(labelled("log", self.quiet.clone()))
@@ -118,7 +121,7 @@ impl Circumstances {
             .collect()
     }
 
-    /// Returns the lines that add something to the activity chart of the service's stack.
+    /// Returns only the labelled lines that the stack's activity chart does not already show.
     pub fn lines_beside_chart(&self) -> Vec<(&'static str, String)> {
         let facts = [self.error_evidence.as_slice(), &self.all_facts()[self.server_facts..]].concat();
         labelled("facts", facts).chain(labelled("cause", Vec::from_iter(self.error_cause.clone()))).collect()
@@ -128,7 +131,8 @@ impl Circumstances {
         [&self.hosts[..], self.places.as_slice(), &self.facts].concat()
     }
 
-    /// Describes the events with their ages. A deploy that the cause describes only gets its time, or is left out.
+    /// Describes the recent events with their ages. A deploy that is already described as the cause gets a short line
+    /// if `with_cause` is true, and is otherwise left out.
     pub fn describe_events(&self, now: Time, with_cause: bool) -> Vec<String> {
         let shown = self.events.iter().filter(|event| with_cause || event.beside_cause.is_none());
         let mut lines: Vec<String> = shown
@@ -136,7 +140,7 @@ impl Circumstances {
                 format!("{} ago: {}", age(now.since(event.at)), event.beside_cause.as_ref().unwrap_or(&event.text))
             })
             .collect();
-        // How far back the events reach matters only where something needs an explanation, and no event offers one.
+        // Mention how far back the events reach only if something needs an explanation and there is no event.
         if self.events.is_empty() && with_cause && (self.recurring_error.is_some() || self.places.is_some()) {
             lines.extend(
                 self.known_since.map(|at| format!("(changes from more than {} ago are unknown)", age(now.since(at)))),
@@ -145,7 +149,7 @@ impl Circumstances {
         lines
     }
 
-    /// Returns the lines for a list of services: what the error names, and the newest events.
+    /// Returns the short form for a list of services: the hosts that the error names, and the two newest events.
     pub fn brief_lines(&self, now: Time) -> Vec<(&'static str, String)> {
         let newest = &self.events[self.events.len().saturating_sub(2)..];
         let events: Vec<String> = newest.iter().map(|event| event.describe(now)).collect();
@@ -153,14 +157,15 @@ impl Circumstances {
     }
 }
 
-/// Returns these services, and then those that they use.
+/// Returns `services`, followed by the services that they use.
 pub fn with_servers<'a>(world: &'a World, services: &[&'a Service]) -> Vec<&'a Service> {
     let mut seen = BTreeSet::new();
     let servers = services.iter().take(BUDGET).flat_map(|service| world.used_by(service).take(NEIGHBOURS));
     services.iter().copied().chain(servers).filter(|service| seen.insert(&service.id)).collect()
 }
 
-/// Returns what has to be read for these services. `now` is given by a console, which keeps their logs fresh.
+/// Returns the queries that are needed to list the circumstances of these services. The console passes `now`, so that
+/// old logs are read again.
 pub fn queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -178,7 +183,7 @@ pub fn queries<'a>(
             let words = Trouble::of(world, service).and_then(|trouble| trouble.last_words());
             let words = words.or(world.recurring_error(&service.id).map(|error| &error.words));
             for server in words.into_iter().flat_map(|words| callees(world, service, words)).take(2) {
-                // Its other clients say whether it fails for them too.
+                // The logs of the server's other clients show whether the server fails for them too.
                 let witnesses = [server]
                     .into_iter()
                     .chain(world.clients_of(server).filter(|client| client.id != service.id).take(2));
@@ -214,7 +219,8 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
     (!failing.is_empty()).then(|| format!("the tasks failed on {}{works}", world.host_names(&trouble.failures)))
 }
 
-/// Says that only its tasks on some nodes log an error.
+/// Describes on which nodes a service logs an error. Returns `None` unless the error is frequent and the tasks on some
+/// other node do not log it.
 fn error_places(world: &World, service: &Service, error: &LoggedError) -> Option<String> {
     let [with, mut without] = tasks_by_error(world, service, error);
     without.retain(|task| with.iter().all(|other| other.node != task.node));
@@ -230,7 +236,8 @@ fn constraints(trouble: &Trouble<'_>) -> Option<String> {
     (is_unplaced && !rules.is_empty()).then(|| format!("the service needs a node with {}", rules.join(", ")))
 }
 
-/// Describes a health check that has never passed. Only its output shows whether more time for the start would help.
+/// Describes a health check that has never passed. Only the check's output shows whether a longer start period would
+/// help.
 fn slow_check(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
     let newest = trouble.run_of(trouble.failures.first()?)?;
     let has_passed = trouble.timeline.runs.iter().any(|run| run.is_current && (run.is_running() || run.has_lasted));

@@ -1,5 +1,7 @@
-//! The request that a line of an access log reports. The status is read from its place in the format, so a visitor who writes one
-//! into a path or a header changes nothing.
+//! Parses the request in a line of an access log.
+//!
+//! The status is read from its position in the log format, so a visitor cannot fake a status by putting it in a path or
+//! a header.
 
 use serde_json::Value;
 
@@ -7,7 +9,8 @@ use super::fields::Fields;
 use super::level::{Token, header};
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
-/// What health checks and monitors ask for: the first or the last segment of the path.
+/// The paths that health checks and monitoring tools request. They are matched against the first and the last segment
+/// of a path.
 const PROBES: [&str; 13] = [
     "health",
     "healthz",
@@ -30,9 +33,9 @@ const METHOD: &str = "RequestMethod method request_method req.method request.met
 const PATH: &str =
     "RequestPath path uri url request_uri req.url request.uri request.path url.path http.url httpRequest.requestUrl";
 const REQUEST_ID: &str = "reqId req.id req_id requestId request_id RequestId request.id http.request.id";
-/// The most bytes of a request id.
+/// The maximum length of a request ID, in bytes. A longer ID is ignored.
 const LONGEST_ID: usize = 128;
-/// The most bytes that are kept of a path.
+/// The length in bytes at which a request's path is truncated.
 const LONGEST_PATH: usize = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +43,6 @@ pub(super) struct Request {
     /// The method and the path, without the query; empty if the line has only a status.
     pub target: String,
     pub status: u16,
-    /// Set if the format is that of a proxy.
     pub is_of_proxy: bool,
 }
 
@@ -49,7 +51,7 @@ impl Request {
         Self { target: target(method, address), status, is_of_proxy: false }
     }
 
-    /// `sent` is what a visitor has sent as the first line of a request.
+    /// Parses a request line such as `GET /cart HTTP/1.1`. The text comes from a visitor, and may be malformed.
     fn sent_as(sent: &str, status: u16) -> Self {
         let mut words = sent.split(' ');
         match words.next().zip(words.next()) {
@@ -62,12 +64,13 @@ impl Request {
         Self { target: String::new(), status, is_of_proxy: false }
     }
 
-    /// Any visitor gets 501 for an unknown method, and 505 for an unknown version.
+    /// True if the status is a server error. 501 and 505 do not count, because any visitor can cause them with an
+    /// unknown method or HTTP version.
     pub fn has_failed(&self) -> bool {
         self.status >= 500 && !matches!(self.status, 501 | 505)
     }
 
-    /// Iterates over the method and the segments of the path that are no ids.
+    /// Iterates over the method and the path segments, skipping segments with digits, which are probably IDs.
     pub fn route(&self) -> impl Iterator<Item = &str> {
         self.target.split('/').filter(|segment| !segment.contains(|c: char| c.is_ascii_digit()))
     }
@@ -79,7 +82,7 @@ impl Request {
     }
 }
 
-/// Returns the method and the path, without the host and the query.
+/// Joins a method and an address into a target such as `GET /cart`, without the host and the query.
 fn target(method: &str, address: &str) -> String {
     let host_and_path = address.split_once("://").filter(|_| !address.starts_with('/')).map(|(_, rest)| rest);
     let path = host_and_path.map_or(address, |rest| rest.find('/').map_or("/", |at| &rest[at..]));
@@ -102,11 +105,11 @@ pub(super) fn of_text(line: &str) -> Option<Request> {
     }
     for (place, token) in header.iter().enumerate() {
         let (before, rest) = (&header[..place], &line[token.at..]);
-        // A client logs the address that it calls.
+        // A full URL before the method means that the program is logging an outgoing call.
         if token.text.contains("://") {
             return None;
         }
-        // tornado writes `INFO:tornado.access:200 GET /`, and Python's logging has no blank before a message.
+        // Tornado writes `INFO:tornado.access:200 GET /`, because Python's logging puts no space before the message.
         let word = token.text.rsplit(':').next().unwrap_or_default();
         if METHODS.contains(&word.trim_start_matches('"')) {
             return around_method(before, &rest[token.text.len() - word.len()..]);
@@ -121,7 +124,8 @@ pub(super) fn of_text(line: &str) -> Option<Request> {
     of_trailing_fields(line)
 }
 
-/// Reads a line from its method on: `GET /cart 200`, or `"GET /cart HTTP/1.1" 200`. Some formats have the status before it.
+/// Parses a request from `rest`, which starts at the method: `GET /cart 200` or `"GET /cart HTTP/1.1" 200`. Some
+/// formats have the status in the tokens `before` the method.
 fn around_method(before: &[Token<'_>], rest: &str) -> Option<Request> {
     let mut tokens = rest.split(' ').filter(|token| !matches!(*token, "" | "|"));
     let (method, address) = (tokens.next()?, tokens.next()?.trim_start_matches('"'));
@@ -137,11 +141,11 @@ fn around_method(before: &[Token<'_>], rest: &str) -> Option<Request> {
     Some(Request::new(method.trim_start_matches('"'), address, status))
 }
 
-/// Finds the status behind a path, past the words that formats put between the two.
+/// Finds the status in the tokens after a path, skipping the words that various formats put in between.
 fn status_among<'a>(mut tokens: impl Iterator<Item = &'a str>) -> Option<u16> {
     while let Some(token) = tokens.next() {
         match token {
-            // chi names the visitor, and uWSGI the size and the time.
+            // chi logs the visitor's address here, and uWSGI logs the size and the duration.
             "from" => drop(tokens.next()),
             "generated" => return status(tokens.nth(6)?),
             "-" | "->" | "=>" | "responded" | "status" | "1.0\"" | "1.1\"" | "2\"" => {}
@@ -152,7 +156,7 @@ fn status_among<'a>(mut tokens: impl Iterator<Item = &'a str>) -> Option<u16> {
     None
 }
 
-/// The status follows the five timers, and the request comes last.
+/// Parses a line in the HTTP log format of `haproxy`, where the status follows five timers and the request comes last.
 fn of_haproxy(timers: &str, rest: &str) -> Option<Request> {
     if timers.split('/').count() != 5 || !timers.split('/').all(|timer| timer.parse::<i64>().is_ok()) {
         return None;
@@ -161,7 +165,7 @@ fn of_haproxy(timers: &str, rest: &str) -> Option<Request> {
     Some(Request { is_of_proxy: true, ..Request::sent_as(rest.split_once(" \"")?.1, status) })
 }
 
-/// Rails and Spring write `Completed 200 OK`, and Phoenix `Sent 200 in 2ms`. Neither line has the path.
+/// Parses `Completed 200 OK` from Rails and Spring, or `Sent 200 in 2ms` from Phoenix. Neither line has the path.
 fn of_framework(rest: &str) -> Option<Request> {
     let mut tokens = rest.split(' ');
     let (verb, status, next) = (tokens.next()?, status(tokens.next()?)?, tokens.next()?);
@@ -169,7 +173,8 @@ fn of_framework(rest: &str) -> Option<Request> {
     is_request.then(|| Request::without_target(status))
 }
 
-/// Reads `HOST - USER [TIME] "REQUEST" STATUS`. A visitor chooses the user and the request, but a quote in them is escaped.
+/// Parses the Common Log Format, `HOST - USER [TIME] "REQUEST" STATUS`. A visitor controls the user and the request,
+/// but quotes in both are escaped.
 fn of_common_format(line: &str) -> Option<Request> {
     let mut quotes = line.match_indices('"').map(|(at, _)| at).filter(|at| {
         let escapes = line[..*at].bytes().rev().take_while(|byte| *byte == b'\\').count();
@@ -181,13 +186,13 @@ fn of_common_format(line: &str) -> Option<Request> {
     }
     let close = quotes.next()?;
     let status = status(line[close + 1..].strip_prefix(' ')?.split(' ').next()?)?;
-    // Traefik ends with its router, the server and the time.
+    // Traefik ends the line with the router, the backend and the duration.
     let router = line.rsplit(' ').nth(2).filter(|_| line.ends_with("ms"));
     let is_of_proxy = router.is_some_and(|router| router.starts_with('"') && router.contains('@'));
     Some(Request { is_of_proxy, ..Request::sent_as(&line[open + 1..close], status) })
 }
 
-/// Reads a line that ends with pairs, or with JSON.
+/// Parses a request from a line that ends with `name=value` pairs or with JSON.
 fn of_trailing_fields(line: &str) -> Option<Request> {
     if let Some((_, json)) = line.split_once(" {\"").filter(|(_, json)| json.contains("status")) {
         return of_fields(&Fields::of_json(&line[line.len() - json.len() - 2..])?);
@@ -203,9 +208,9 @@ pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
 
     let whole = text("request").and_then(|request| request.split_once(' '));
     let whole = whole.map(|(method, rest)| (method, rest.split(' ').next().unwrap_or_default()));
-    // A whole address is that of a call which the service has made.
+    // A full URL instead of a path means that the service is logging an outgoing call.
     let Some((method, path)) = text(METHOD).zip(text(PATH)).or(whole).filter(|(_, path)| path.starts_with('/')) else {
-        // Fastify has the path in a line of its own.
+        // Fastify logs the path in a separate line.
         return has("res.statusCode").then(|| Request::without_target(status)).or_else(|| of_text(fields.message()?));
     };
     let is_caddy = text("logger").is_some_and(|logger| logger.starts_with("http.log."));
@@ -223,7 +228,7 @@ pub(super) fn arrival_in_text(line: &str) -> Option<String> {
     is_announcement.then(|| target(method, path))
 }
 
-/// Returns the method and path in a structured line that has no status.
+/// Returns the method and path from a structured log line that announces a request, and has no status yet.
 pub(super) fn arrival_in_fields(fields: &Fields) -> Option<String> {
     let text = |names| fields.values(names).find_map(Value::as_str);
     match text(METHOD).zip(text(PATH)) {
@@ -232,7 +237,7 @@ pub(super) fn arrival_in_fields(fields: &Fields) -> Option<String> {
     }
 }
 
-/// Returns the request id before the message of a line: `request_id=F1`, or the last tag such as `[4f2a…]`.
+/// Returns the request ID that precedes a line's message: `request_id=F1`, or otherwise the last tag such as `[4f2a…]`.
 pub(super) fn id_in_text(line: &str) -> Option<String> {
     let is_message =
         |token: &Token<'_>| METHODS.contains(&token.text) || matches!(token.text, "Started" | "Completed" | "Sent");
@@ -246,7 +251,8 @@ pub(super) fn id_in_text(line: &str) -> Option<String> {
     (id.len() <= LONGEST_ID).then(|| id.to_owned())
 }
 
-/// Returns the request id of a structured line. Each worker process of a task counts its own ids, so the result includes the pid.
+/// Returns the request ID of a structured log line. The result includes the process ID, because each worker process
+/// numbers its requests separately.
 pub(super) fn id_in_fields(fields: &Fields) -> Option<String> {
     let id = fields.values(REQUEST_ID).find(|id| id.is_string() || id.is_number())?;
     let id = format!("{} {id}", fields.values("pid").next().unwrap_or(&Value::Null));

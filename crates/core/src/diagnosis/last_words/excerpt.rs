@@ -1,23 +1,24 @@
-//! Chooses the few lines of a log that say why its program ended.
+//! Chooses the few lines of a log that explain why the program exited.
 
 use super::line::{Line, Severity};
 
-/// The most lines of an excerpt.
+/// The maximum number of lines in an excerpt.
 const LINES: usize = 5;
-/// An error after which a program wrote more records than this was survived.
+/// If a program logged more than this many records after an error, the error is not what ended the program.
 pub(super) const SURVIVED: usize = 10;
-/// The most records between two errors that belong together.
+/// The maximum number of log records between two errors that still count as related.
 const GAP: usize = 2;
 
 pub(super) struct Excerpt<'a> {
     pub lines: Vec<&'a Line>,
-    /// The place of the line that says most.
+    /// The index in `lines` of the most informative line.
     pub main: usize,
-    /// The line before a short error, which often says what the program was doing.
+    /// The line before a short error, which often shows what the program was doing.
     pub context: Option<&'a Line>,
 }
 
-/// Returns the final error with those that led to it and its continuation; without one, the plain end. `None` for an empty log.
+/// Chooses the final error of a log, with its continuation lines and the errors that led to it. If the log does not end
+/// with an error, chooses the last lines. Returns `None` for an empty log.
 pub(super) fn choose(lines: &[Line]) -> Option<Excerpt<'_>> {
     let errors = final_errors(lines);
     let Some(main) = errors.iter().copied().max_by_key(|at| lines[*at].severity) else {
@@ -32,7 +33,7 @@ pub(super) fn choose(lines: &[Line]) -> Option<Excerpt<'_>> {
     let continuation = (main + 1..lines.len()).take_while(|at| !lines[*at].begins_record);
     let continuation =
         continuation.filter(|at| !is_notice(&lines[*at]) && !lines[main].text.contains(&lines[*at].text));
-    // Of a cascade, the first errors have the cause, and the last ones what it led to.
+    // In a cascade of errors, the first errors show the cause and the last errors show the consequence.
     let others = errors.iter().take(2).chain(errors.iter().rev()).copied();
     let mut chosen = vec![main];
     for at in continuation.chain(others) {
@@ -53,7 +54,7 @@ fn is_notice(line: &Line) -> bool {
     line.severity == Severity::ExitNotice
 }
 
-/// Returns the places of the errors at the end of a log, in their order.
+/// Returns the indexes of the related errors at the end of a log, in ascending order.
 fn final_errors(lines: &[Line]) -> Vec<usize> {
     let mut errors = Vec::new();
     let mut distance = 0;

@@ -7,17 +7,17 @@ use std::collections::HashMap;
 
 use super::access::Request;
 
-/// The most requests that are remembered with certainty. Up to twice as many are kept.
+/// The number of recent requests that are guaranteed to be remembered. Up to twice as many are kept.
 const REMEMBERED: usize = 2000;
 
-/// What is known of one request.
+/// What the log has shown so far about one HTTP request.
 #[derive(Default)]
 struct Exchange {
-    /// The method and the path; empty if they are not known.
+    /// The method and the path, or an empty string if they are not known.
     target: String,
-    /// Set if a line announced the request's arrival.
+    /// True if an earlier log line announced the request's arrival.
     was_announced: bool,
-    /// The status with which the request has been counted.
+    /// The status that the request was counted with, or `None` if the request has not been counted yet.
     status: Option<u16>,
 }
 
@@ -28,35 +28,38 @@ pub(super) struct Exchanges {
     older: HashMap<String, Exchange>,
     /// The latest request in a log without ids.
     anonymous: Exchange,
-    /// The number of requests without an id that still await their status.
+    /// The number of requests without an ID whose status has not been logged yet.
     unanswered: usize,
 }
 
 impl Exchanges {
-    /// Notes a line that has the method and path of a request, but no status yet.
+    /// Records a log line that has the method and path of a request, but no status yet.
     pub fn arrive(&mut self, id: Option<&str>, target: String) {
         let arrived = Exchange { target, was_announced: true, status: None };
         let Some(id) = id else {
-            // Without ids, nothing tells overlapping requests apart.
+            // Without IDs, overlapping requests cannot be told apart.
             self.anonymous = if self.unanswered == 0 { arrived } else { Exchange::default() };
             self.unanswered += 1;
             return;
         };
-        // A later line of an open request may describe a call that the program makes for it.
+        // Keep the first path, because a later line with the same ID may describe an outgoing call for the open
+        // request.
         let exchange = self.exchange(id);
         if !exchange.was_announced || exchange.status.is_some() {
             *exchange = arrived;
         }
     }
 
-    /// Completes a request whose line has a status. Returns `None` if an earlier line has counted the request.
+    /// Records a log line that has a status, and fills in the request's path from an earlier line. Returns `None` if
+    /// the request has already been counted.
     pub fn answer(&mut self, id: Option<&str>, mut request: Request) -> Option<Request> {
         let has_path = !request.target.is_empty();
         let exchange = match id {
             Some(id) => self.exchange(id),
             None => &mut self.anonymous,
         };
-        // An id alone proves nothing about two complete lines: a client can send the same id with every request.
+        // Two complete lines with the same ID may be different requests, because a client can send the same ID every
+        // time.
         let is_repeat =
             exchange.status == Some(request.status) && (!has_path || (id.is_some() && exchange.was_announced));
         if has_path {
@@ -68,7 +71,7 @@ impl Exchanges {
 
         if id.is_none() {
             self.unanswered = self.unanswered.saturating_sub(usize::from(!is_repeat));
-            // The line without a path is the last one of its request.
+            // A line without a path is the last line of its request.
             if !has_path {
                 self.anonymous = Exchange::default();
             }

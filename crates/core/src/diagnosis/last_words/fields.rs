@@ -1,10 +1,10 @@
-//! The fields of a structured line: JSON, or pairs such as `level=error`.
+//! Parses the fields of a structured log line, which is either JSON or pairs such as `level=error`.
 
 use serde_json::{Map, Value};
 
 use super::level::Level;
 
-/// The most bytes of a field that is shown beside the message.
+/// The maximum length in bytes of a field value that is shown beside the message. Longer fields are left out.
 const SHOWN: usize = 80;
 /// The fields that loggers add to every line.
 const OF_LOGGER: &str =
@@ -18,7 +18,8 @@ const TRACE: &str =
 pub(super) struct Fields(Map<String, Value>);
 
 impl Fields {
-    /// `None` unless the whole line is JSON, or pairs with a level.
+    /// Parses a structured log line. Returns `None` unless the line is JSON, or consists of `name=value` pairs that
+    /// include a level.
     pub fn of(line: &str) -> Option<Self> {
         if line.starts_with('{') {
             return Self::of_json(line);
@@ -28,12 +29,12 @@ impl Fields {
         (has_level && begins_with_pair).then(|| Self::of_pairs(line)).filter(|fields| fields.level().is_some())
     }
 
-    /// Reads the object with which a text begins.
+    /// Parses the JSON object at the start of `text`, and ignores anything after it.
     pub(super) fn of_json(text: &str) -> Option<Self> {
         serde_json::Deserializer::from_str(text).into_iter().next()?.ok().map(Self)
     }
 
-    /// Reads the pairs among the words of a line. Of two with one name, the first counts.
+    /// Parses the `name=value` pairs in a line. If a name occurs twice, the first value wins.
     pub(super) fn of_pairs(line: &str) -> Self {
         let mut pairs = Map::new();
         let mut rest = line;
@@ -47,7 +48,8 @@ impl Fields {
         Self(pairs)
     }
 
-    /// Iterates over those of some fields that it has. A name with dots may also be a path.
+    /// Iterates over the values of the fields in `names`, a space-separated list, skipping missing fields. A name with
+    /// dots also matches nested fields.
     pub fn values<'a>(&'a self, names: &'a str) -> impl Iterator<Item = &'a Value> {
         names.split(' ').filter_map(|name| {
             let mut path = name.split('.');
@@ -60,7 +62,7 @@ impl Fields {
         texts.find(|text| !text.is_empty())
     }
 
-    /// Returns the level, and the word for it.
+    /// Returns the line's level, and the word to display for it, such as `WARN`.
     pub fn level(&self) -> Option<(Level, String)> {
         self.values(LEVEL).find_map(|value| {
             let word = value.as_str();
@@ -84,7 +86,8 @@ impl Fields {
         self.values(TRACE).filter_map(Value::as_str).any(|trace| trace.trim().contains('\n'))
     }
 
-    /// Lists its short fields besides level, message and error, each after a blank.
+    /// Formats the remaining short fields as `name=value`, each preceded by a space. The level, the message, the error
+    /// and the logger's standard fields are left out.
     pub fn others(&self) -> String {
         let told = [self.text(LEVEL), self.message(), self.error()];
         let others = self.0.iter().filter_map(|(name, value)| {
@@ -98,7 +101,7 @@ impl Fields {
     }
 }
 
-/// Returns the length of a text up to its first blank outside quotes.
+/// Returns the length of `text` up to the first space that is outside quotes.
 fn token_length(text: &str) -> usize {
     let (mut is_quoted, mut is_escaped) = (false, false);
     let end = text.bytes().position(|byte| {

@@ -1,8 +1,9 @@
-//! The level that a logger has given a line. It stands in the line's header: the same word in the message says nothing.
+//! Finds the level that a logger gave to a line. Only the line's *header*, which is the part before the message, is
+//! searched. A word such as "error" inside the message is not a level.
 
-/// The most bytes of a header.
+/// The maximum length in bytes of a log line's header, which is the part before the message.
 const HEADER: usize = 300;
-/// The most plain words in a header, such as the names of a logger and a thread.
+/// The maximum number of plain words before a log line's message, such as the names of a logger and a thread.
 const NAMES: usize = 2;
 const DATE_WORDS: [&str; 23] = [
     "Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun", "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep",
@@ -12,7 +13,7 @@ const DATE_WORDS: [&str; 23] = [
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
     Debug,
-    /// From `info` to `warning`.
+    /// Any level from `info` to `warning`.
     Low,
     Error,
     Fatal,
@@ -54,7 +55,7 @@ impl Level {
         found.map(|(level, _)| *level)
     }
 
-    /// Reads the letter of Go's glog and of MongoDB.
+    /// Parses a one-letter level, as written by Go's glog and by MongoDB.
     pub(super) fn lettered(letter: &str) -> Option<Self> {
         match letter {
             "D" => Some(Self::Debug),
@@ -65,7 +66,7 @@ impl Level {
         }
     }
 
-    /// Reads the number of syslog (0 to 7), of pino and bunyan (10 to 60), or of Monolog (100 to 600).
+    /// Converts a numeric level from syslog (0 to 7), pino and bunyan (10 to 60), or Monolog (100 to 600).
     pub fn numbered(number: u64) -> Self {
         match number {
             0..=2 | 60..100 | 500.. => Self::Fatal,
@@ -88,18 +89,19 @@ impl Level {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct StatedLevel {
     pub level: Level,
-    /// The length of what stands before it and only tells lines apart: times, threads and ids.
+    /// The length in bytes of the text before the level, if that text has only timestamps, thread names and IDs.
+    /// Otherwise 0.
     pub prefix: usize,
 }
 
-/// A part of a line between blanks.
+/// A space-separated part of a log line.
 #[derive(Clone, Copy)]
 pub(super) struct Token<'a> {
     pub at: usize,
     pub text: &'a str,
-    /// Set if a bracket was open before it.
+    /// True if the token starts inside square brackets.
     is_enclosed: bool,
-    /// Set for a word of a sentence, as opposed to a time, a number, an id or a field.
+    /// True for an ordinary word, as opposed to a time, a number, an ID or a field.
     pub is_word: bool,
 }
 
@@ -107,7 +109,8 @@ pub(super) fn is_date_word(word: &str) -> bool {
     word.len() <= 3 && DATE_WORDS.contains(&word)
 }
 
-/// Iterates over the tokens of a line until it has become a sentence.
+/// Iterates over the tokens at the start of a log line, and stops once enough ordinary words show that the message has
+/// begun.
 pub(super) fn header(line: &str) -> impl Iterator<Item = Token<'_>> {
     let (mut at, mut depth, mut words) = (0, 0_usize, 0);
     let tokens = line.split(' ').map_while(move |text| {
@@ -134,7 +137,8 @@ pub(super) fn stated(line: &str) -> Option<StatedLevel> {
     }
     let mut last_word: Option<&str> = None;
     for token in header(line) {
-        // PostgreSQL and NestJS call their ordinary lines so, and PostgreSQL also those that say why it will not start.
+        // `LOG` is not treated as a level. PostgreSQL and NestJS use it for ordinary lines, but PostgreSQL also uses it
+        // to explain why it will not start.
         if matches!(token.text, "LOG" | "LOG:") {
             return None;
         }
@@ -147,19 +151,20 @@ pub(super) fn stated(line: &str) -> Option<StatedLevel> {
     None
 }
 
-/// `E0102 03:00:00.1 …`
+/// Parses the level from a glog header, such as `E0102 03:00:00.1 …`.
 fn of_glog(line: &str) -> Option<Level> {
     let (letter, date) = line.split_once(' ')?.0.split_at_checked(1)?;
     Level::lettered(letter).filter(|_| date.len() == 4 && date.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// `rest` is the line from the token on, and `last_word` the nearest plain word before it.
+/// Finds a log level in one token of a line's header. `rest` is the line from that token on, and `last_word` is the
+/// nearest ordinary word before the token.
 fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Level> {
-    // `error:` is a level at the start and behind a program's name, and no level in `Validation error:`.
+    // `error:` is a level at the start of a line or after a program's name, but not in `Validation error:`.
     if last_word.is_none_or(|word| word.ends_with(':') || matches!(word, "PHP" | "Parse")) {
         let first = rest.get(..12).filter(|first| first.eq_ignore_ascii_case("fatal error:"));
         let word = first.map(|first| &first[..5]).or(token.text.strip_suffix(':'));
-        // zap has a bare word before the place in the source.
+        // zap writes the level as a bare word before the source location.
         let has_source = rest.split(' ').nth(1).is_some_and(|next| next.contains(".go:"));
         if let Some(level) = word.or(has_source.then_some(token.text)).and_then(Level::named) {
             return Some(level);

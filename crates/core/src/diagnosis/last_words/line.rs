@@ -1,4 +1,8 @@
-//! What one line of a log is: a frame of a stack trace, a level, an exception, or a notice that the program ends.
+//! Parses and classifies single log lines: stack frames, messages with a level, exceptions, and notices that the
+//! program is exiting.
+//!
+//! Start at [`LineReader::read`], which returns a [`Message`] with what a line states explicitly. [`Message::line`]
+//! adds a [`Severity`], which also depends on the line's wording.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -9,40 +13,40 @@ use super::access::{self, Request};
 use super::fields::Fields;
 use super::level::{self, Level};
 
-/// The most bytes of a message that are looked at.
+/// The maximum number of bytes of a log message that are examined.
 const READ: usize = 4000;
 
-/// How much a line says about why a program has ended.
+/// How well a log line explains why a program exited, from least to most informative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Severity {
-    /// It only says that the program ends, or where to read more.
+    /// The line only announces that the program is exiting, or where to find more information.
     ExitNotice,
-    /// Its level is below that of an error, or it says how the program carries on.
+    /// The line's level is below error, or the line describes how the program carries on.
     Harmless,
     Plain,
-    /// It has no level, but the words of an error.
+    /// The line has no level, but contains words such as "failed" or "refused".
     Complaint,
     Error,
-    /// A fatal level, or an exception.
+    /// The line has a fatal level, or is an exception.
     Fatal,
 }
 
-/// What a line states. Nothing of it is guessed from its words.
+/// What a log line states explicitly, such as its level. Nothing here is guessed from the wording.
 pub(super) struct Message<'a> {
-    /// Without its time, and without the wrapper of a structured log.
+    /// The message, without the timestamp and without the wrapper of a structured log.
     pub text: Cow<'a, str>,
     pub level: Option<Level>,
     pub request: Option<Request>,
-    /// Set if it begins as an exception does, and has no level that says otherwise.
+    /// True if the line looks like the start of an exception, and has no level that contradicts that.
     pub is_exception: bool,
     has_time: bool,
     fields: Option<Fields>,
-    /// The JSON that some loggers add to a message.
+    /// The JSON that some loggers append to a message, or an empty string.
     context: &'a str,
 }
 
 impl Message<'_> {
-    /// Returns whether it has a time or a level, so that it does not continue the line before it.
+    /// True if the line has a timestamp, a level, fields or a request, and so does not continue the previous line.
     pub fn has_header(&self) -> bool {
         self.has_time || self.fields.is_some() || self.request.is_some() || (self.level.is_some() && !self.is_exception)
     }
@@ -56,26 +60,25 @@ impl Message<'_> {
         self.fields.as_ref().map_or_else(|| access::id_in_text(raw), access::id_in_fields)
     }
 
-    /// Returns whether one of its fields is a stack trace.
     pub(super) fn has_trace(&self) -> bool {
         self.fields.as_ref().is_some_and(Fields::has_trace)
     }
 
-    /// Returns whether it has the class of an exception behind a level or other words.
+    /// True if the line mentions an exception class after a level or other words.
     pub(super) fn names_exception(&self) -> bool {
         matches(|all| &all.inner_exception, &self.text) || matches(|all| &all.inner_exception, self.context)
     }
 
-    /// Returns whether it has the words of an error.
+    /// True if the line contains words that suggest an error, such as "failed" or "refused".
     pub(super) fn complains(&self) -> bool {
         matches(|all| &all.complaint, &self.text) || self.has_cause()
     }
 
-    /// Returns whether it says why a request has failed, and does not only repeat the request.
+    /// True if the line explains why a request failed, and does not just repeat the request and its status.
     pub(super) fn explains_status(&self, request: &Request) -> bool {
         let own_words = self.text.replace(&request.target, "");
         let after_status = own_words.split_once(&request.status.to_string()).map_or("", |(_, rest)| rest);
-        // The name of a status has at most three words.
+        // The name of an HTTP status has at most three words.
         let is_sentence = after_status.split(' ').filter(|word| word.starts_with(char::is_alphabetic)).count() > 3;
         self.level >= Some(Level::Error) && (is_sentence || matches(|all| &all.cause, &own_words))
     }
@@ -93,7 +96,7 @@ impl Message<'_> {
         let is_of_npm = text.starts_with("npm error") || text.starts_with("npm ERR!");
         let severity = match self.level {
             _ if is_exception => Severity::Fatal,
-            // The words of a path say nothing.
+            // Words in a request's path do not indicate an error.
             None if is_access => Severity::Plain,
             _ if is_access && is_low => Severity::Harmless,
             _ if matches(|all| &all.pointer, text) => Severity::ExitNotice,
@@ -117,17 +120,18 @@ impl Message<'_> {
     }
 }
 
-/// A line that is not part of a stack trace or a usage text.
+/// A classified log line that is not part of a stack trace or a usage text.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
-    /// Without its time, and without the wrapper of a structured log.
+    /// The message, without the timestamp and without the wrapper of a structured log.
     pub text: String,
-    /// The other fields of a structured line, each after a blank. They are shown, and not interpreted.
+    /// The other fields of a structured line, each preceded by a space. They are shown, but not interpreted.
     pub fields: String,
     pub severity: Severity,
-    /// Set if it has a time or a level, so that it does not continue the line before it.
+    /// True if the line starts a new log record instead of continuing the previous line, for example because it has a
+    /// timestamp or a level.
     pub begins_record: bool,
-    /// Set if it has words that say what is wrong, whatever its level.
+    /// True if the line contains words that name a problem, such as "denied" or "timeout", whatever its level.
     pub has_cause: bool,
 }
 
@@ -140,7 +144,7 @@ impl Line {
         self.text.starts_with(' ')
     }
 
-    /// Returns what repetitions of a line have in common.
+    /// Returns the line without the words that contain digits, so that repetitions of a message compare equal.
     pub fn pattern(&self) -> String {
         let words = self.text.split_whitespace().filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
         words.collect::<Vec<_>>().join(" ")
@@ -149,23 +153,23 @@ impl Line {
 
 struct Patterns {
     frame: Regex,
-    /// The name of a function of Go, which is a frame only within a trace.
+    /// Matches a Go function name, which counts as a frame only inside a stack trace.
     function: Regex,
     exception: Regex,
-    /// A class with its module, whatever its name. Loggers have such names too.
+    /// Matches any class name with its module, such as `app.errors.Broken: `. Loggers have such names too.
     class: Regex,
-    /// An exception behind a level or other words.
+    /// Matches an exception that follows a level or other words.
     inner_exception: Regex,
     complaint: Regex,
-    /// Words that say what is wrong, where others only say that something is.
+    /// Matches words that name a specific problem, such as "denied", as opposed to general words such as "failed".
     cause: Regex,
     exit_notice: Regex,
-    /// It says where to read more.
+    /// Matches a line that only points to more information, such as npm's "A complete log of …".
     pointer: Regex,
-    /// A complaint after which the program says how it carries on.
+    /// Matches the part of an error that describes how the program carries on, such as ", falling back".
     fallback: Regex,
     timestamp: Regex,
-    /// What php-fpm puts before the output of a script.
+    /// Matches the prefix that php-fpm puts before a script's output.
     wrapper: Regex,
 }
 
@@ -216,9 +220,9 @@ fn start(text: &str) -> &str {
     &text[..text.floor_char_boundary(READ)]
 }
 
-/// Returns the level, the message and the error of a structured line.
+/// Joins the level, the message and the error of a structured log line into plain text.
 fn unwrapped(fields: &Fields) -> Option<String> {
-    // Of a whole stack trace, the line that is no frame.
+    // If a field holds a whole stack trace, use the first line that is not a frame.
     fn told(text: &str) -> Option<&str> {
         text.lines().map(start).find(|line| !is_stack_frame(line))
     }
@@ -244,7 +248,7 @@ impl<'a> Message<'a> {
         }
 
         let request = access::of_text(whole);
-        // Indented text quotes things, such as the fields of an error.
+        // Indented text is quoted material, such as the fields of an error, so a level in it does not count.
         let stated = level::stated(whole).filter(|_| !whole.starts_with(' '));
         let text = start(&whole[stated.map_or(0, |stated| stated.prefix)..]);
         let level = stated.map(|stated| stated.level);
@@ -257,18 +261,19 @@ impl<'a> Message<'a> {
 }
 
 pub(super) enum Piece<'a> {
-    /// It has no word.
+    /// The line has no letters or digits.
     Blank,
     /// A part of a stack trace or of a usage text.
     Frame,
     Message(Message<'a>),
 }
 
-/// Reads the lines of one stream in their order.
+/// Parses the lines of one output stream in order, keeping track of stack traces that span several lines.
 #[derive(Default)]
 pub(super) struct LineReader {
     is_in_trace: bool,
-    /// Python names the exception below its frames, and its class may have any name.
+    /// True after a Python traceback has begun. Python names the exception below the frames, and its class may have any
+    /// name.
     awaits_exception: bool,
 }
 
@@ -279,7 +284,7 @@ impl LineReader {
             return Piece::Blank;
         }
         let start = start(raw);
-        // Source code and the fields of an error stand indented below a frame.
+        // Source code and the fields of an error are indented below a frame.
         let goes_on = self.is_in_trace && (raw.starts_with([' ', '\t']) || matches(|all| &all.function, start));
         let is_frame = goes_on || (!raw.starts_with('{') && matches(|all| &all.frame, start));
         self.is_in_trace = is_frame && !matches(|all| &all.exception, start);
@@ -298,10 +303,13 @@ pub fn is_stack_frame(line: &str) -> bool {
     line.starts_with([' ', '\t']) || matches(|all| &all.frame, start(line))
 }
 
-/// Reads lines. A frame, a usage text and a line without words give `None`, and so does a piece of a value that is printed over
-/// several lines: that joins the error which opened its bracket.
+/// Parses log lines, and returns one entry for each. The entry is `None` for a stack frame, usage text or a line
+/// without words.
+///
+/// If an error opens a bracket, the following lines up to the closing bracket are appended to that error, and their own
+/// entries are `None`.
 pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
-    // The log may have been cut within a trace.
+    // The log may have been cut off in the middle of a stack trace.
     let mut reader = LineReader { is_in_trace: raw.len() > 1, awaits_exception: false };
     let mut lines: Vec<Option<Line>> = Vec::with_capacity(raw.len());
     let mut opener: Option<usize> = None;
@@ -318,7 +326,7 @@ pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
             continue;
         };
         let mut line = message.line();
-        // Some loggers write the message below its level.
+        // Some loggers write the message on the line below the level.
         if line.is_indented() && matches!(lines.last(), Some(Some(above)) if above.severity == Severity::Harmless) {
             line.severity = line.severity.min(Severity::Harmless);
         }
@@ -328,22 +336,22 @@ pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
     lines
 }
 
-/// Returns whether a line of a log reports an error, as far as it shows that by itself.
+/// True if a log line reports an error, judged without the surrounding lines.
 pub fn is_error(line: &str) -> bool {
     let Piece::Message(message) = LineReader::default().read(line) else { return false };
     message.level >= Some(Level::Error) || message.line().is_error()
 }
 
-/// Returns a line of JSON as its level, its message and its short fields; `None` for any other line.
+/// Formats a JSON log line as its level, message and short fields. Returns `None` for any other line.
 pub fn json_message(line: &str) -> Option<String> {
     let fields = Fields::of_json(line)?;
     Some(format!("{} {}", unwrapped(&fields)?, fields.others()).trim_end().to_owned())
 }
 
-/// Returns the length of the time with which a program begins a line.
+/// Returns the length in bytes of the timestamp at the start of a log line, or 0 if there is none.
 pub fn timestamp_length(line: &str) -> usize {
     let time = PATTERNS.as_ref().and_then(|patterns| patterns.timestamp.find(line));
-    // Its bracket may hold the level too.
+    // Keep a timestamp whose bracket is still open, because the bracket may also contain the level.
     time.filter(|time| line.starts_with('[') == time.as_str().contains(']')).map_or(0, |time| time.end())
 }
 

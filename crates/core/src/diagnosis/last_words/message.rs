@@ -4,7 +4,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// What loggers put before a message: levels, bracketed threads and modules, nginx's process and connection, and logger names.
+/// Matches what loggers put before a message: levels, bracketed threads and modules, nginx's process and connection
+/// numbers, and logger names.
 static PREFIX: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let level = r"(?:[a-z]+\.)?(?:ERROR|ERR|FATAL|SEVERE|CRITICAL|WARN|WARNING)(?::| ) *(?:-- : |- |\| )?";
     let logger = r"[a-z]\w*(?:\.[\w$]+){2,} +[-:] ";

@@ -1,4 +1,17 @@
-//! Reads the log of a task: the excerpt that says why it ended, or the counts of what it does. All that leaves here is masked.
+//! Reads the log of a task. Secrets are masked in every excerpt and example that this module returns.
+//!
+//! For a task that has ended, start at [`LogTail`]. It finds the task's *last words*: the few lines that explain why
+//! the task ended. `excerpt` chooses those lines, `topic` classifies the error, and `message` shortens it. `patroni`
+//! filters the log of a database member.
+//!
+//! For a running task, start at [`LogCounter`]. It produces the task's *activity*, which is a set of counts per second:
+//! requests by route and answer, errors by kind, and other lines. Only `record` decides what a line counts as, with the
+//! help of `exchanges` and `visitors_mistakes`. The world adds up successive reads, and reports what is still missing,
+//! such as the log of the replaced tasks. `timeline::activity` then weighs each error, and compares it with the start
+//! of its revision and with the time before the change.
+//!
+//! Both paths parse single lines with `line`, which uses `level` for log levels, `fields` for structured logs, and
+//! `access` for access logs.
 
 mod access;
 mod counter;
@@ -27,34 +40,37 @@ pub use counter::LogCounter;
 pub use line::{is_error, is_stack_frame, json_message, timestamp_length};
 pub use patroni::PatroniLog;
 
-/// The most bytes that are kept of a line; its middle goes.
+/// The maximum length of a quoted log line, in bytes. A longer line loses its middle.
 const LENGTH: usize = 400;
-/// The most lines of a task's output that are kept.
+/// The maximum number of lines that are kept of a task's output.
 const OUTPUT: usize = 16;
-/// The most lines in which the mask looks for secrets that others may repeat.
+/// How many of a log's last lines are searched for secrets, so that those secrets can also be masked where other lines
+/// repeat them.
 const SEARCHED: usize = 200;
 
-/// The end of the log of a task.
+/// The parsed last lines of a task's log.
 pub struct LogTail<'a> {
     raw: Vec<&'a str>,
-    /// One for each of `raw`.
+    /// The parsed form of each line in `raw`, or `None` for a line without a message, such as a stack frame.
     lines: Vec<Option<Line>>,
     quoter: Quoter<'a>,
 }
 
 impl<'a> LogTail<'a> {
-    /// Reads the lines of a task with these variables (`NAME=value`) and this command.
+    /// Parses the last lines of a task's log. The task's environment `variables` (`NAME=value`) and `command` are used
+    /// to mask secrets and to recognize hosts.
     pub fn read(raw: Vec<&'a str>, variables: &'a [String], command: &'a [String]) -> Self {
         let quoter = Quoter::new(raw.iter().rev().take(SEARCHED).copied(), variables, command);
         Self { lines: line::read(&raw), raw, quoter }
     }
 
-    /// Returns whether stack traces fill most of it, so that errors may be further up.
+    /// True if most of the lines are stack traces, so the error may be further up in the log.
     pub fn is_mostly_trace(&self) -> bool {
         self.lines.iter().flatten().count() < self.lines.len() / 4
     }
 
-    /// Returns its last lines, or those from the last error on if its stack trace is longer. `entries` are those that it was read from.
+    /// Returns the last lines of the log, with secrets masked. If a long stack trace would push out the last error, the
+    /// lines start at that error instead. `entries` must be the entries that the tail was read from.
     pub fn output(&self, entries: &[&LogEntry]) -> Vec<OutputLine> {
         let mut first = entries.len().saturating_sub(OUTPUT);
         if let Some(error) = self.lines.iter().rposition(|line| line.as_ref().is_some_and(Line::is_error))
@@ -66,7 +82,7 @@ impl<'a> LogTail<'a> {
         shown.map(|(at, text)| OutputLine { at, text: self.quoter.masked(text), is_error: is_error(text) }).collect()
     }
 
-    /// `None` if it is empty.
+    /// Returns the lines that best explain why the task ended, or `None` if the log is empty.
     pub fn last_words(&self) -> Option<LastWords> {
         let mut lines: Vec<Line> = self.lines.iter().flatten().cloned().collect();
         if lines.is_empty() {
@@ -82,7 +98,8 @@ impl<'a> LogTail<'a> {
         Some(self.quote(&excerpt::choose(&lines)?))
     }
 
-    /// Returns the first error with those that followed from it; `None` if no line has the level of an error or is an exception.
+    /// Returns the first error in the log, with the errors that directly follow it. Returns `None` if no line has an
+    /// error level or is an exception.
     pub fn first_error(&self) -> Option<LastWords> {
         let lines: Vec<Line> = self.lines.iter().flatten().cloned().collect();
         let first = lines.iter().position(|line| line.severity >= Severity::Error)?;
@@ -100,7 +117,7 @@ impl<'a> LogTail<'a> {
     }
 }
 
-/// Makes words of the lines of a task, without its secrets.
+/// Turns a task's log lines into quotes with the task's secrets masked.
 struct Quoter<'a> {
     variables: &'a [String],
     command: &'a [String],
@@ -108,7 +125,8 @@ struct Quoter<'a> {
 }
 
 impl<'a> Quoter<'a> {
-    /// `lines` may show secrets by their place, which other lines repeat.
+    /// Creates a quoter that also learns secrets from `lines`. A value that its position in one line reveals as a
+    /// secret is then masked in all lines.
     fn new<'b>(lines: impl Iterator<Item = &'b str>, variables: &'a [String], command: &'a [String]) -> Self {
         let mut mask = Mask::new(variables, command);
         lines.for_each(|line| mask.learn(line));
@@ -125,11 +143,11 @@ impl<'a> Quoter<'a> {
 
     fn words(&self, lines: &[&Line], main: usize) -> LastWords {
         let mut headline = lines[main].text.trim().to_owned();
-        // A Rust program's panic has its message on the next line, as have many others.
+        // Many programs put the message on the next line, as a Rust panic does.
         if let Some(next) = lines.get(main + 1).filter(|next| headline.ends_with(':') && !next.begins_record) {
             headline = format!("{headline} {}", next.text.trim());
         }
-        // An error that only sums up follows the one with the details.
+        // Classify all lines together, because the last error may only summarize an earlier, more detailed error.
         let all = lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
         let (topic, error) = match topic::of(&headline) {
             Topic::OtherError | Topic::Schema if lines[main].is_error() => (topic::of(&all), all.as_str()),

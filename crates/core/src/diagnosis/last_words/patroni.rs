@@ -1,4 +1,5 @@
-//! The log of a task that runs Patroni. Patroni outlives its PostgreSQL, so the reason for a failure is buried in routine lines.
+//! Filters the log of a task that runs Patroni. Patroni keeps running when its PostgreSQL fails, so the reason for the
+//! failure is buried in routine lines.
 
 use std::collections::BTreeSet;
 
@@ -8,18 +9,18 @@ use super::line::{LineReader, Piece};
 use crate::swarm::databases::patroni::{ATTEMPT, ServerStarts};
 use crate::swarm::logs::{LogEntry, StyledText};
 
-/// Warnings and other output that only repeat that PostgreSQL is not there yet.
+/// Log messages that only repeat that PostgreSQL is not up yet.
 const ROUTINE: [&str; 4] =
     ["Retry got exception", "Postgresql is not running", "- no response", "- rejecting connections"];
 
 pub struct PatroniLog {
     pub starts: ServerStarts,
-    /// The lines that are not routine, each kind once, with JSON reduced to level and message.
+    /// The log lines that are not routine, without repetitions. JSON lines are reduced to their level and message.
     pub lines: Vec<LogEntry>,
 }
 
 impl PatroniLog {
-    /// Returns `None` for the log of another program.
+    /// Extracts the informative lines from a Patroni log. Returns `None` for the log of any other program.
     pub fn read(log: &[&LogEntry]) -> Option<Self> {
         let has = |entry: &LogEntry, words: &[&str]| words.iter().any(|words| entry.text.as_str().contains(words));
         log.iter().find(|entry| has(entry, &[ATTEMPT, "Lock owner: ", "no action. I am ("]))?;
@@ -49,7 +50,8 @@ fn unwrapped(entry: &LogEntry) -> LogEntry {
     LogEntry { text, ..entry.clone() }
 }
 
-/// True for Patroni's INFO lines, and for the output of `pg_controldata` that follows one of them, down to its empty line.
+/// True for Patroni's INFO lines, and for the `pg_controldata` output that follows such a line, including its final
+/// empty line.
 fn is_progress(text: &str) -> bool {
     let Piece::Message(message) = LineReader::default().read(text) else { return text.trim().is_empty() };
     let is_info = message.level == Some(Level::Low) && message.text.starts_with("INFO");

@@ -1,6 +1,9 @@
-//! What the lines of a running program count as. An error, its exception and its frames are one record.
+//! Groups the log lines of a running program into records, and decides what each record counts as: a request, an error,
+//! a warning or other output. For example, an error line, its exception and its stack frames form one record. Start at
+//! [`RecordReader::push`].
 //!
-//! Only what a program states counts as an error: a level, an exception, or a stack trace. Words such as "failed" do not.
+//! A record counts as an error only if the program marks it as one, with a level, an exception or a stack trace. Words
+//! such as "failed" are not enough.
 
 use std::time::Duration;
 
@@ -11,61 +14,63 @@ use super::line::{Line, LineReader, Message, Piece, Severity};
 use super::visitors_mistakes;
 use crate::time::Time;
 
-/// A program writes the lines of one record at once.
+/// The maximum time between the first and the last line of one log record. A program writes all lines of a record at
+/// once.
 const AT_ONCE: Duration = Duration::from_millis(250);
-/// The most lines that are kept of a record.
+/// The maximum number of lines that are kept of one log record.
 const LINES: usize = 4;
 
 pub(super) enum Record {
-    /// One that the service has answered.
+    /// An HTTP request that the service has answered.
     Request(Request),
     Error(ErrorLines),
-    /// It names an exception, but at a lower level and without a trace.
+    /// A record that names an exception, but has no error level and no stack trace.
     Warning(ErrorLines),
-    /// With its text.
+    /// Any other output, with the text of its first line.
     Other(String),
 }
 
 pub(super) struct ErrorLines {
     pub lines: Vec<Line>,
-    /// The place of the line that says most.
+    /// The index in `lines` of the most informative line.
     pub main: usize,
 }
 
 impl ErrorLines {
-    /// Returns the line that says most. Some loggers write the message below a line with its level and its origin.
+    /// Returns the text of the error's main line. If that is the first line, the second line is appended, because some
+    /// loggers write the message below a line with the level and origin.
     pub(super) fn telling_text(&self) -> String {
         let below = self.lines.get(1).filter(|_| self.main == 0);
         [Some(&self.lines[self.main]), below].into_iter().flatten().map(|line| line.text.as_str()).collect()
     }
 }
 
-/// How clearly a record has an exception.
+/// How clearly a log record contains an exception.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Exception {
     #[default]
     None,
-    /// A line names one among other words, or indented.
+    /// A line mentions an exception among other words, or in indented text.
     Named,
-    /// A line is one.
+    /// A line of the record is itself an exception, such as `ValueError: …`.
     Stated,
 }
 
-/// A record to which more lines may belong.
+/// A log record that may still get more lines.
 #[derive(Default)]
 struct OpenRecord {
     at: Time,
     level: Option<Level>,
-    /// The text of its first line; empty if it began with a frame.
+    /// The text of the record's first line, or an empty string if the record began with a stack frame.
     text: String,
-    /// Empty as long as nothing points to an error.
+    /// The lines to quote if the record turns out to be an error. Empty as long as nothing suggests an error.
     lines: Vec<Line>,
-    /// Set if its first line has the words of an error.
+    /// True if the record's first line contains words such as "failed" or "refused".
     complains: bool,
     exception: Exception,
     frames: usize,
     ends_with_frame: bool,
-    /// Set if its stack trace shows that the program was reading the body of a request.
+    /// True if the record's stack trace shows that the program was reading a request body.
     was_reading_body: bool,
 }
 
@@ -118,7 +123,7 @@ impl OpenRecord {
         let has_trace = self.frames > 0 && self.exception > Exception::None;
         match self.level {
             Some(Level::Error | Level::Fatal) => true,
-            // What follows a line that does not complain is not its own.
+            // An exception that follows a debug line without error words does not belong to that line, so it counts.
             Some(Level::Debug) => has_exception && !self.complains,
             Some(Level::Low) => has_exception || has_trace,
             None => has_exception || has_trace || (self.frames > 1 && self.complains && !self.text.contains("Warning")),
@@ -135,21 +140,21 @@ impl OpenRecord {
         {
             return (!self.text.is_empty()).then_some((self.at, Record::Other(self.text)));
         }
-        // A program that has turned a bad request away logs that below the level of an error.
+        // A program that has rejected a bad request logs the exception below error level.
         let is_handled = self.level == Some(Level::Low)
             && visitors_mistakes::may_be_malformed_body(&format!("{} {text}", self.text));
         let is_error = is_error && !is_handled;
 
         let mut lines = self.lines;
         let main = lines.iter().rposition(|line| line.severity == Severity::Fatal).unwrap_or_default();
-        // Its level may be low, or its words those of a program that carries on.
+        // Make sure that the main line counts as an error, even if its level is low or its wording sounds harmless.
         lines[main].severity = lines[main].severity.max(Severity::Error);
         let error = ErrorLines { lines, main };
         Some((self.at, if is_error { Record::Error(error) } else { Record::Warning(error) }))
     }
 }
 
-/// Reads the records of one stream of a task.
+/// Groups the lines of one output stream of a task into records.
 #[derive(Default)]
 pub(super) struct RecordReader {
     lines: LineReader,
@@ -158,7 +163,7 @@ pub(super) struct RecordReader {
 }
 
 impl RecordReader {
-    /// Takes the next line, and passes on the records that it completes.
+    /// Reads the next log line, and calls `take` for each record that the line completes.
     pub fn push(&mut self, at: Time, raw: &str, mut take: impl FnMut(Time, Record)) {
         if self.open.as_ref().is_some_and(|open| at.since(open.at) > AT_ONCE) {
             self.finish(&mut take);
@@ -180,7 +185,8 @@ impl RecordReader {
 
         self.finish(&mut take);
         if let Some(request) = message.request.take() {
-            // Its level follows from its status. Only an exception or a cause says more than that.
+            // The level of an access log line just follows from the status. Only an exception or a stated cause adds
+            // information.
             let explains = request.has_failed()
                 && (message.names_exception() || message.has_trace() || message.explains_status(&request));
             if let Some(request) = self.exchanges.answer(message.request_id(raw).as_deref(), request) {
@@ -207,7 +213,7 @@ impl RecordReader {
 mod tests {
     use super::*;
 
-    /// Returns what the lines of one moment count as, with the main line of each error.
+    /// Describes the records in a log whose lines were all written at once, with the main line of each error.
     fn read(log: &str) -> String {
         let mut found = Vec::new();
         let mut take = |_, record| {
@@ -284,7 +290,7 @@ mod tests {
         }
     }
 
-    /// Returns the requests that a log counts as.
+    /// Describes the requests that are counted in these log lines.
     fn requests(lines: &[&str]) -> String {
         let (mut reader, mut found) = (RecordReader::default(), Vec::new());
         for line in lines {

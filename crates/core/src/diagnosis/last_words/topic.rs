@@ -1,4 +1,4 @@
-//! What an error is about, and which hosts it names.
+//! Classifies what an error is about, such as memory or a timeout, and finds the hosts that the error names.
 
 use std::sync::LazyLock;
 
@@ -7,7 +7,7 @@ use regex::{Regex, RegexSet};
 use crate::swarm::host_names::{host_words, variable_words};
 use crate::swarm::postmortem::Topic;
 
-/// The first that matches decides.
+/// The regular expression for each topic of an error. The first match wins.
 const TOPICS: [(Topic, &str); 11] = [
     (Topic::Memory, r"out of memory|outofmemory|memoryerror|cannot allocate memory|memory size of"),
     (Topic::Disk, r"no space left on device|\benospc\b|out of disk space"),
@@ -62,11 +62,11 @@ const TOPICS: [(Topic, &str); 11] = [
 static PATTERNS: LazyLock<Option<RegexSet>> = LazyLock::new(|| {
     RegexSet::new(TOPICS.map(|(_, pattern)| format!("(?i){pattern}").replace(r"\b", r"(?-u:\b)"))).ok()
 });
-/// A place in source code looks like a host with its port.
+/// Matches the name of a source file, because a location such as `main.go:42` looks like a host and a port.
 static SOURCE_FILE: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"\.(?:go|py|[cm]?js|ts|rb|java|kt|php|rs|c|cc|cpp|cs|exs?)$").ok());
 
-/// A timeout while connecting, as opposed to one while waiting for a response.
+/// Matches a timeout while connecting, as opposed to a timeout while waiting for a response.
 static UNREACHABLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(
         r"(?i)no route|unreach|while connecting|\bdial |connect(?:ion|ing)? to |connect ?time|connect E|urlopen error",
@@ -83,7 +83,8 @@ pub(super) fn of(error: &str) -> Topic {
     first.map_or(Topic::OtherError, |at| TOPICS[at].0)
 }
 
-/// Returns the hosts that an error about a connection is about: those in it that it or the spec writes as an address.
+/// Returns the hosts that a connection error is about. A word in the error counts as a host if the error or the
+/// service's spec uses it as an address.
 pub(super) fn addresses<'a>(
     error: &'a str,
     topic: Topic,
@@ -100,7 +101,7 @@ pub(super) fn addresses<'a>(
         }
     }
     let is_named = |host: &&str| host_words(error).any(|word| word.text == *host);
-    // Python does not say which name did not resolve.
+    // Python does not report which name failed to resolve, so in that case all hosts in the spec remain candidates.
     if topic != Topic::Unresolved || hosts.iter().any(is_named) {
         hosts.retain(|host| topic.is_about_peer() && is_named(host));
     }

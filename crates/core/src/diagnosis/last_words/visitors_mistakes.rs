@@ -1,10 +1,11 @@
-//! Errors that a visitor has caused. Programs log them like their own, but they say nothing about a release.
+//! Recognizes errors that a visitor caused, such as a request for an unknown route. Programs log these like their own
+//! errors, but they are no evidence of a bad release.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// What programs log as an error although their visitor has made the mistake.
+/// Matches messages that programs log as errors although a visitor made the mistake.
 static VISITORS_MISTAKE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let mistakes = [
         // An unknown route, file or host.
@@ -22,24 +23,26 @@ static VISITORS_MISTAKE: LazyLock<Option<Regex>> = LazyLock::new(|| {
         r"failed to decode (?:param|json object)|(?:invalid|malformed)[a-z ]* request body",
         // A wrong password.
         r"password mismatch|\[auth\w*:error\]|badcredentials|(?:failed log-?in|log-?in (?:attempt )?(?:failed|refused))[ -~]*(?:password|credentials)",
-        // A visitor who hangs up.
+        // A visitor who closes the connection.
         r"clientabort|client (?:has )?(?:closed|disconnect|abort|went away|prematurely)|request aborted",
         r"processing of request from[ -~]*(?:brokenpipe|connectionreset)error",
-        // What PostgreSQL itself logs about a client. A client has other words before these, or other blanks.
+        // What PostgreSQL itself logs about a client. In the client's own log, these messages have a prefix or
+        // different spacing.
         r"(?-i:^FATAL:  )(?:password auth|(?:role|database) [ -~]* does not exist|no pg_hba|unsupported frontend|connection to client)",
         r"(?-i:^ERROR:  )(?:duplicate key|canceling statement due to user|invalid input syntax)",
     ];
     Regex::new(&format!("(?i-u){}", mistakes.join("|"))).ok()
 });
 
-/// The exceptions of JSON and XML parsers. The text may have come from a visitor, another service or a queue.
+/// Matches the exceptions of JSON and XML parsers. The malformed text may have come from a visitor, another service or
+/// a queue.
 static PARSE_ERROR: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let classes = r"json(?:parse|decode|syntax|reader|mapping|eof|parsing)?(?:exception|error)|json::parsererror|malformedjson|saxparse";
     let more = r"mismatchedinput|unrecognizedproperty|invalidformatexception|syntaxerror[ -~]*json";
     Regex::new(&format!("(?i-u){classes}|{more}")).ok()
 });
 
-/// The parts of web servers that read the body of a request.
+/// The names in a stack trace that show that a web server was reading a request body.
 const BODY_READERS: [&str; 6] = [
     "CoyoteInputStream",
     "CoyoteReader",
@@ -53,17 +56,18 @@ fn matches(pattern: &LazyLock<Option<Regex>>, text: &str) -> bool {
     pattern.as_ref().is_some_and(|pattern| pattern.is_match(text))
 }
 
-/// Returns whether a line of a stack trace shows that the program was reading the body of a request.
+/// True if a line of a stack trace shows that the program was reading a request body.
 pub(super) fn reads_request_body(frame: &str) -> bool {
     BODY_READERS.iter().any(|reader| frame.contains(reader))
 }
 
-/// Returns whether a visitor has caused an error. `was_reading_body` comes from [`reads_request_body`].
+/// True if an error was certainly caused by a visitor. `was_reading_body` comes from [`reads_request_body`].
 pub(super) fn is_certain(text: &str, was_reading_body: bool) -> bool {
     matches(&VISITORS_MISTAKE, text) || (was_reading_body && matches(&PARSE_ERROR, text))
 }
 
-/// Returns whether an error is a parser's, and its message mentions a request. It may also be a request that the program has made.
+/// True if an error comes from a JSON or XML parser and mentions a request. That does not prove a visitor's mistake,
+/// because the program may have made the request itself.
 pub(super) fn may_be_malformed_body(text: &str) -> bool {
     matches(&PARSE_ERROR, text) && text.to_ascii_lowercase().contains("request")
 }

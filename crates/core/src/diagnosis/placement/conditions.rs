@@ -1,26 +1,24 @@
-//! The conditions that a service sets for its nodes, and what a node has of each.
+//! The conditions that a node has to meet to run a service's task, and the comparison of a node with each condition.
 
 use std::fmt;
 
 use super::{JudgedNode, PlacementInput};
 use crate::swarm::{EnginePlugin, OwnTasks, Port, Refusal, ResourceKind, Service, admitted_platforms, compared_value};
 
-/// A condition that a node has to meet for a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PlacementCondition {
     /// The node is ready and active.
     Available,
-    /// The node has this much of a resource left.
+    /// The node has at least this amount of a resource unreserved.
     Resource(ResourceKind, u64),
-    /// The node's engine has this plugin; only listed where one lacks it.
+    /// The node's Docker engine has this plugin. The condition is listed only if some node lacks the plugin.
     Plugin(EnginePlugin),
-    /// The node satisfies this constraint.
     Constraint(String),
     /// The node has one of these platforms.
     Platform(Vec<String>),
     /// No task on the node publishes this port.
     HostModePort(Port),
-    /// The node has fewer tasks of the service than this.
+    /// The node runs fewer than this many tasks of the service.
     MaxPerNode(u64),
     /// The node can mount this cluster volume.
     ClusterVolume(String),
@@ -50,28 +48,26 @@ impl fmt::Display for PlacementCondition {
 pub enum ConditionState {
     Met,
     Refused,
-    /// Nothing here says whether the node meets it.
     Unknown,
 }
 
 impl ConditionState {
-    /// Returns the word that JSON uses.
+    /// Returns the state's name in JSON, such as `met`.
     pub fn label(self) -> &'static str {
         self.into()
     }
 }
 
-/// A condition, compared with one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeConditionCheck {
     pub state: ConditionState,
-    /// What the node has, in a few words: `2.8 GiB short`, `drained`.
+    /// The node's situation in a few words, such as `2.8 GiB short` or `drained`.
     pub detail: String,
-    /// The missing amount of a resource: billionths of a CPU, bytes, or pieces.
+    /// The missing amount of a resource: billionths of a CPU, bytes of memory, or units of a generic resource.
     pub short: Option<u64>,
 }
 
-/// Lists the conditions of a service. One that every node trivially meets is left out.
+/// Lists the placement conditions of a service, leaving out any that every node trivially meets.
 pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementCondition> {
     let needs = &service.needs;
     let refusals = || judged.iter().flat_map(|judged| &judged.refusals);
@@ -94,7 +90,6 @@ pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementC
 }
 
 impl PlacementCondition {
-    /// Compares the condition with a node.
     pub(super) fn check(&self, input: &PlacementInput<'_>, judged: &JudgedNode<'_>) -> NodeConditionCheck {
         let JudgedNode { node, refusals, .. } = judged;
         let result = |is_refused: bool, detail: String| NodeConditionCheck {

@@ -1,4 +1,4 @@
-//! The nodes on which waiting tasks ran last, which is where their local data is.
+//! Finds the nodes on which a service's pending tasks last ran, because the service's local data is there.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,15 +10,15 @@ use crate::swarm::{Node, NodeId, Task, TaskState, share_slot, tasks_by_slot};
 use crate::text::{clean, join_names};
 use crate::world::exposure::Exposure;
 
-/// The time after the creation of a service within which its first tasks are made.
+/// A task that was created within this time of its service is one of the service's first tasks.
 const FIRST: Duration = Duration::from_secs(1);
 const NAMED: usize = 3;
 
 pub(super) struct LastNodes<'a> {
     input: &'a PlacementInput<'a>,
-    /// The ids that they have now.
+    /// The current IDs of the nodes on which the tasks last ran.
     ids: BTreeSet<NodeId>,
-    /// Those that joined the swarm anew, by their former ids.
+    /// The nodes that have rejoined the swarm under a new ID, keyed by their former ID.
     pub(super) rejoined: BTreeMap<NodeId, &'a Node>,
 }
 
@@ -28,13 +28,13 @@ impl<'a> LastNodes<'a> {
         let mut former: Vec<NodeId> = Vec::new();
         for tasks in tasks_by_slot(service, world.tasks(&service.id)) {
             let Some(last) = tasks.into_iter().find(|task| has_run(task)) else { continue };
-            // A global service that no node may run has no waiting task.
+            // A global service that no node is eligible for has no waiting task, so all of its slots count.
             if input.waiting.is_empty() || input.waiting.iter().any(|task| share_slot(service, task, last)) {
                 former.extend(last.node.clone());
             }
         }
         if former.is_empty() {
-            // The engine forgets the tasks of a node that is gone, but the constraints may still point to it.
+            // Docker forgets the tasks of a removed node, but the constraints may still point to that node.
             former.extend(service.constraints.iter().map(String::as_str).filter_map(demanded_id).map(NodeId::from));
             if let [only] = world.candidates(service).as_slice() {
                 former.push(only.id.clone());
@@ -65,7 +65,7 @@ impl<'a> LastNodes<'a> {
         self.contains(node) && self.is_data_at_stake()
     }
 
-    /// Returns whether there is local data, and no node of the swarm is known to have it.
+    /// True if the service has local data, and no node in the swarm is known to have that data.
     pub(super) fn is_data_unlocated(&self) -> bool {
         self.is_data_at_stake() && !self.ids.iter().any(|id| self.input.world.nodes.contains_key(id))
     }
@@ -78,14 +78,15 @@ impl<'a> LastNodes<'a> {
         !never_ran && !Exposure::of(world, service).local_data().is_empty()
     }
 
-    /// Says what a start on one of these nodes means for the local data; without any, the task may start anywhere.
+    /// Describes what starting the task on one of `nodes` would mean for the service's local data. An empty `nodes`
+    /// means that the task may start anywhere.
     pub(super) fn describe_data(&self, nodes: &[&JudgedNode<'_>]) -> Option<String> {
         if !self.is_data_at_stake() {
             return None;
         }
         let PlacementInput { world, service, .. } = self.input;
         let data = clean(&Exposure::of(world, service).local_data().join(", "));
-        // A machine that rejoined may have been installed anew.
+        // A machine that rejoined the swarm may have been reinstalled.
         let is = if self.rejoined.is_empty() { "is" } else { "is likely" };
         if !nodes.is_empty() && nodes.iter().all(|judged| self.contains(judged.node)) {
             return Some(format!("The service's data ({data}) {is} on that node"));
@@ -104,14 +105,14 @@ impl<'a> LastNodes<'a> {
 fn has_run(task: &Task) -> bool {
     match task.state {
         TaskState::Running | TaskState::Complete => true,
-        // The engine rejects a running task when its node loses a label.
+        // Docker rejects a running task when its node loses a required label.
         TaskState::Rejected => task.was_evicted(),
         TaskState::Failed => !reports_failed_start(&task.error),
         _ => task.state.is_over() && (task.exit_code.is_some() || task.container.is_some()),
     }
 }
 
-/// Returns the id in a constraint `node.id==ID`.
+/// Returns the node ID from a constraint of the form `node.id==ID`.
 pub(super) fn demanded_id(constraint: &str) -> Option<&str> {
     let (key, id) = constraint.split_once("==")?;
     key.trim().eq_ignore_ascii_case("node.id").then_some(id.trim())
@@ -132,7 +133,8 @@ mod tests {
     const LABEL: &str = "node.labels.db==yes";
     const WITHOUT: &str = "on any other node, the task would start without the data";
 
-    /// Returns the remedies, each with its command, for a service with a volume whose task ran on `b`, if that is still known.
+    /// Returns the remedies, each with its command, for a service with a volume. If `has_history` is true, the task
+    /// history shows that the service ran on node `b`.
     fn advice(constraint: &str, nodes: Vec<Node>, has_history: bool) -> Vec<String> {
         let mut service = sample::service("db", "r/db:1");
         service.constraints = vec![constraint.to_owned()];

@@ -1,8 +1,12 @@
-//! The diagnosis of a service's placement: each node against each condition of the scheduler, the engine's reasons for
-//! pending tasks, and what would help.
+//! Explains why a service's tasks are pending: how each node compares with each of the scheduler's conditions, what
+//! Docker reports, and what would help.
 //!
-//! The engine counts a node by the first filter that refuses it, and says neither which node nor by how much. Both follow
-//! from its nodes, services and tasks. What does not follow from them is not known, and is never called a fit.
+//! Docker counts each node under the first scheduler filter that refuses it, and reports neither which node that is nor
+//! how much it lacks. This module computes both from the nodes, services and tasks. Anything that cannot be computed is
+//! reported as unknown, never as a fit.
+//!
+//! Start at [`diagnose`]. `conditions` compares a node with each condition, `remedies` finds what would help, and
+//! `last_nodes` finds the nodes that have the service's local data.
 
 mod conditions;
 mod last_nodes;
@@ -26,32 +30,33 @@ use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlacementDiagnosis {
-    /// The reasons of its pending tasks, the most frequent first; empty if none is pending.
+    /// The reasons why tasks are pending, the most frequent first. Empty if no task is pending.
     pub pending: Vec<PendingReason>,
-    /// Set for a global service that no node may run, so that it has not even a pending task.
+    /// True for a global service that no node is eligible for. Such a service does not even have a pending task.
     pub has_no_node: bool,
     /// The conditions that a node has to meet, in the order of the scheduler's filters.
     pub conditions: Vec<PlacementCondition>,
-    /// All nodes, those nearest to fitting first.
+    /// All nodes, starting with the nodes that come closest to fitting.
     pub nodes: Vec<NodeSuitability>,
-    /// What is not known, or may be out of date, one sentence each.
+    /// Caveats about what is unknown or may be out of date, one sentence each.
     pub notes: Vec<String>,
-    /// What would help a pending task, the most likely first.
+    /// Actions that would let a pending task start, the most promising first.
     pub remedies: Vec<NextStep>,
 }
 
-/// The reason why tasks are pending, in the engine's words and as computed.
+/// The reason why some tasks are pending, both as Docker reports it and as pinnace computes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingReason {
     pub tasks: u64,
-    /// The engine's sentence; empty until it gives one.
+    /// Docker's message, or an empty string if Docker has not given a reason yet.
     pub engine: String,
-    /// The same sentence as it follows from the nodes known here; empty if no reason is known.
+    /// The message that Docker should give according to the known nodes, or an empty string if pinnace finds no reason.
     pub computed: String,
 }
 
 impl PendingReason {
-    /// Returns the engine's reason; it gives none for a task that waits for an address.
+    /// Returns Docker's reason, or a substitute if there is none. Docker gives no reason for a task that waits for a
+    /// network address.
     pub fn describe(&self) -> &str {
         match self.engine.as_str() {
             "" if self.computed == REASON => REASON,
@@ -60,48 +65,47 @@ impl PendingReason {
         }
     }
 
-    /// Returns whether the engine gives another reason than the computed one.
+    /// True if Docker's reason differs from the reason that pinnace computed.
     pub fn is_contradicted(&self) -> bool {
         !self.engine.is_empty() && split(&self.engine) != split(&self.computed)
     }
 }
 
-/// A node, judged for one more task.
+/// Whether a node could run one more task of a service, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSuitability {
     pub id: NodeId,
-    /// The host name, with the start of the id if several nodes share it.
+    /// The host name, followed by the start of the node ID if several nodes share that name.
     pub name: String,
     pub verdict: NodeVerdict,
-    /// The result for each condition, in their order.
+    /// The result for each condition, in the order of `PlacementDiagnosis::conditions`.
     pub checks: Vec<NodeConditionCheck>,
-    /// The place of the condition by which the engine counts the node: the first that it does not meet.
+    /// The index of the first condition that the node does not meet. Docker's message counts the node under that
+    /// condition.
     pub counted_by: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum NodeVerdict {
-    /// The node meets all conditions.
     Fits,
-    /// No known condition refuses the node, but not all of them are known.
+    /// The node fails no known condition, but some conditions cannot be checked.
     Unknown,
-    /// At least one condition refuses the node.
     Refused,
-    /// A global service has no task here, and waits for none: the engine makes none for such a node.
+    /// Docker creates no task of the global service for this node, because the node is unavailable or a constraint
+    /// excludes it.
     NoTask,
-    /// The task of a global service runs here already.
     HasTask,
 }
 
 impl NodeVerdict {
-    /// Returns the word that JSON and screens use.
+    /// Returns the verdict's name in JSON and in the console, such as `no-task`.
     pub fn label(self) -> &'static str {
         self.into()
     }
 }
 
-/// A node with everything that refuses it, in the order of the filters.
+/// A node with all the reasons why it cannot take a task, in the order of the scheduler's filters.
 struct JudgedNode<'a> {
     node: &'a Node,
     name: String,
@@ -110,7 +114,6 @@ struct JudgedNode<'a> {
 }
 
 impl JudgedNode<'_> {
-    /// Iterates over the resources that the node has too little of.
     fn shortages(&self) -> impl Iterator<Item = &Shortage> {
         self.refusals.iter().flat_map(|refusal| match refusal {
             Refusal::Resources(short) => short.as_slice(),
@@ -124,18 +127,18 @@ struct PlacementInput<'a> {
     world: &'a World,
     service: &'a Service,
     loads: NodeLoads<'a>,
-    /// The tasks that wait for the scheduler.
+    /// The service's tasks that are waiting for the scheduler to assign a node.
     waiting: Vec<&'a Task>,
 }
 
-/// Returns whether a service waits for a place to run, by its id: a task of it does, or it is global and no node may run it.
+/// True if a service has a task that is waiting for a node, or is a global service that no node is eligible for.
 pub fn waits_for_placement(world: &World, service: &ServiceId) -> bool {
-    // Each replacement passes the scheduler before it is due.
+    // A replacement task passes through the scheduler before it is due to start, so it counts only if it was refused.
     waiting_tasks(world, service).any(|task| task.desired != TaskState::Ready || task.is_unplaced())
         || has_no_node(world, service)
 }
 
-/// Iterates over the tasks of a service that wait for their addresses or for a node.
+/// Iterates over the tasks of a service that are waiting for a network address or for a node.
 fn waiting_tasks<'a>(world: &'a World, service: &ServiceId) -> impl Iterator<Item = &'a Task> {
     world.tasks(service).iter().filter(|task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete)
 }
@@ -150,7 +153,7 @@ fn is_global(service: &Service) -> bool {
     matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
 }
 
-/// Judges all nodes for one more task of a service, and explains its pending tasks.
+/// Checks whether each node could run one more task of a service, and explains the service's pending tasks.
 pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let loads = NodeLoads::with_stopping(world.services.values().map(|other| (other, world.tasks(&other.id))));
     let lacks_address = |task: &&Task| task.state == TaskState::New && service.needs_addresses();
@@ -227,7 +230,8 @@ impl PlacementInput<'_> {
             && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
         let own = if has_task { OwnTasks::Leave } else { OwnTasks::Stay };
         let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.editable_fields, own).collect();
-        // The orchestrator of global services makes no task for such a node, so none can be pending.
+        // Docker's orchestrator creates no global task for a node that is excluded in this way, so no task can be
+        // pending there.
         let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
         let verdict = if has_task {
             NodeVerdict::HasTask
@@ -243,7 +247,8 @@ impl PlacementInput<'_> {
         JudgedNode { node, name, refusals, verdict }
     }
 
-    /// Returns the sort key of a node: the fewer conditions refuse it, and the less it is short of, the nearer it is.
+    /// Returns a sort key for how far a node is from fitting. Nodes with fewer unmet conditions and smaller shortages
+    /// come first.
     fn distance(&self, judged: &JudgedNode<'_>) -> (NodeVerdict, usize, bool, u64, String) {
         let needed = &self.service.needs.reserved;
         let thousandths = |short: &Shortage| short.by.saturating_mul(1000) / needed.of(&short.kind).max(1);
@@ -253,11 +258,11 @@ impl PlacementInput<'_> {
         (judged.verdict, judged.refusals.len() + several, is_down, short, judged.name.clone())
     }
 
-    /// Groups the pending tasks by the engine's reason, each with the computed one.
+    /// Groups the pending tasks by Docker's reason, and adds the computed reason to each group.
     fn reasons(waiting: &[&Task], judged: &[JudgedNode<'_>]) -> Vec<PendingReason> {
         let mut reasons: Vec<PendingReason> = Vec::new();
         for task in waiting {
-            // The task of a global service has its node from the start.
+            // The task of a global service is assigned to its node from the start.
             let own = task.node.as_ref().and_then(|id| judged.iter().find(|judged| judged.node.id == *id));
             let computed = match own {
                 Some(judged) => judged.refusals.first().map(|first| part(first, 1)).unwrap_or_default(),
@@ -273,14 +278,14 @@ impl PlacementInput<'_> {
     }
 }
 
-// Tasks that stay `new`: a task gets an address in each of its networks before the scheduler sees it.
+// A task stays in the state `new`, unseen by the scheduler, until it has an address on each of its networks.
 
 const REASON: &str = "no network address yet";
 
 const NOTE: &str = "a task stays in state New until it has an address on each of its networks, even if nodes \
     have room; only the Docker daemon log on the leader shows why no address is assigned";
 
-/// Proposes more addresses in the networks of a service.
+/// Returns the advice for a service whose networks have probably run out of IP addresses.
 fn remedy(world: &World, service: &Service) -> NextStep {
     let own = service.names.networks.iter().map(|id| world.network_name(id).flatten().unwrap_or(id));
     let mut networks: Vec<String> = own.map(str::to_owned).collect();
@@ -300,10 +305,10 @@ fn remedy(world: &World, service: &Service) -> NextStep {
     NextStep { text, command }
 }
 
-// The engine's sentences about tasks that no node fits. The words are those of swarmkit's `scheduler` package: each filter
-// counts the nodes that it is the first to refuse.
+// The functions below reproduce Docker's messages about tasks that fit no node. The wording comes from swarmkit's
+// `scheduler` package, where each filter counts the nodes that it is the first to refuse.
 
-/// Returns the engine's words for a number of nodes that are refused for the same reason.
+/// Returns Docker's wording for `count` nodes that are refused for the same reason.
 fn part(refusal: &Refusal, count: usize) -> String {
     let nodes = counted(count, "node");
     match refusal {
@@ -317,8 +322,8 @@ fn part(refusal: &Refusal, count: usize) -> String {
     }
 }
 
-/// Returns the engine's sentence for a swarm whose nodes are first refused for these reasons; empty if one is not
-/// refused.
+/// Builds Docker's `no suitable node` message from the first refusal of each node. Returns an empty string if any node
+/// is not refused.
 fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
     let mut counts: Vec<(&Refusal, usize)> = Vec::new();
     for refusal in first {
@@ -333,7 +338,8 @@ fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
     format!("no suitable node ({})", parts.join("; "))
 }
 
-/// Takes a sentence apart to compare it: the engine leaves the order of parts with equal counts open.
+/// Splits a `no suitable node` message into a set of parts for comparison, because Docker lists parts with equal counts
+/// in any order.
 fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
     let inner = sentence.strip_prefix("no suitable node (").and_then(|rest| rest.strip_suffix(')'));
     (inner.is_some(), inner.unwrap_or(sentence).split("; ").collect())
@@ -341,7 +347,7 @@ fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
 
 #[cfg(test)]
 mod tests {
-    // Table tests of the diagnosis: every condition, every pair of them, and what helps.
+    // Table tests of the diagnosis: every condition, every pair of conditions, and the remedies.
 
     use std::collections::BTreeMap;
 
@@ -391,7 +397,8 @@ mod tests {
         }
     }
 
-    /// A condition that the node does not meet: its heading, what the node has, the engine's words, the setup.
+    /// A test case for an unmet condition: the condition's heading, what the node has, Docker's wording, and the
+    /// function that sets the case up.
     type Case = (&'static str, &'static str, &'static str, fn(&mut Setup));
 
     const CASES: [Case; 9] = [
@@ -435,7 +442,7 @@ mod tests {
         }
     }
 
-    /// Returns heading and detail of each condition that the only node does not meet.
+    /// Returns the heading and the detail of each condition that the swarm's only node does not meet.
     fn refused(found: &PlacementDiagnosis) -> Vec<(String, String)> {
         let checks = found.conditions.iter().zip(&found.nodes[0].checks);
         let refused = checks.filter(|(_, check)| check.state == ConditionState::Refused);
@@ -490,7 +497,7 @@ mod tests {
         );
         setup.web.needs.cluster_volumes.clear();
         setup.web.needs.reserved.memory = GIB;
-        // The engine counts a task of the other service, and nobody has read it yet.
+        // Docker counts a task of the other service, but that task has not been loaded yet.
         let (found, notes) = verdict(&setup, "");
         assert_eq!(found, NodeVerdict::Unknown);
         assert!(notes.contains("the tasks of 1 service are still loading"), "{notes}");
@@ -558,7 +565,7 @@ mod tests {
         (
             &|setup| {
                 setup.web.previous = Some(sample::editable_fields("r/web:1"));
-                // It ran for a day before the present image came.
+                // The old task ran for a day before the current image was deployed.
                 let old = Service { editable_fields: sample::editable_fields("r/web:1"), ..setup.web.clone() };
                 let mut ran = sample::task("ran", &old, "a", TaskState::Shutdown, 60);
                 (ran.desired, ran.created) = (TaskState::Shutdown, Some(crate::time::Time(sample::NOW.0 - 86_400_000)));

@@ -1,4 +1,5 @@
-//! What would help a task that no node fits.
+//! Finds the actions that would let a pending task start when no node fits. Start at [`find`], which calls one method
+//! of [`RemedySearch`] for each kind of remedy.
 
 use std::mem::discriminant;
 
@@ -17,10 +18,10 @@ use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 
-/// The most nodes that are named for one remedy.
+/// The maximum number of nodes that one remedy names.
 const MOST: usize = 3;
 
-/// A remedy with the nodes on which the task would then start; without any if that is open.
+/// A remedy, with the nodes on which it would let the task start. `nodes` is empty if the task could start anywhere.
 struct Advice<'a> {
     remedy: NextStep,
     nodes: Vec<&'a JudgedNode<'a>>,
@@ -36,9 +37,10 @@ impl NextStep {
     }
 }
 
-/// Finds what would help, the most likely first. A remedy for a node names everything that refuses that node.
+/// Finds the remedies for a pending task, the most promising first. A remedy for a particular node covers every reason
+/// why that node is refused.
 pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no_node: bool) -> Vec<NextStep> {
-    // The task of a global service is bound to its node, so no other node can help it.
+    // The task of a global service is bound to its node, so no other node can help.
     let could_help = |judged: &&JudgedNode<'_>| match judged.verdict {
         NodeVerdict::NoTask => has_no_node,
         NodeVerdict::Refused => {
@@ -63,7 +65,8 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
     found.extend(search.ports());
     found.extend(search.maximum());
     found.extend(search.plugins());
-    // A label for another node must not hide what keeps the task off the nodes that its constraints mean.
+    // Advice to label another node must not hide what keeps the task off the nodes that already satisfy the
+    // constraints.
     if let Some(nearest) = search.nearest().filter(|nearest| found.is_empty() || search.is_only_way(nearest)) {
         found.push(search.obstacles(nearest));
     }
@@ -80,7 +83,8 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
 struct RemedySearch<'a> {
     input: &'a PlacementInput<'a>,
     service: &'a Service,
-    /// The nodes that refuse a task which could run there: those where it ran last, and then the nearest first.
+    /// The refused nodes that a remedy could make usable. The nodes where the task last ran come first, then the nodes
+    /// that are closest to fitting.
     refused: Vec<&'a JudgedNode<'a>>,
     last: LastNodes<'a>,
 }
@@ -102,12 +106,13 @@ impl<'a> RemedySearch<'a> {
         self.refused.iter().copied()
     }
 
-    /// Iterates over the nodes that only refusals of one kind keep from fitting.
+    /// Iterates over the refused nodes whose refusals all match the predicate.
     fn refused_only(&self, is_it: impl Fn(&Refusal) -> bool) -> impl Iterator<Item = &'a JudgedNode<'a>> {
         self.refused().filter(move |judged| judged.refusals.iter().all(&is_it))
     }
 
-    /// Returns whether a node has an old task that runs until a waiting one has started, as the order start-first has it.
+    /// True if a node runs an old task that stays up until its pending replacement has started, as happens with the
+    /// update order `start-first`.
     fn has_old_task(&self, judged: &JudgedNode<'_>) -> bool {
         let mut tasks = self.input.world.tasks(&self.service.id).iter();
         tasks.any(|old| {
@@ -117,7 +122,7 @@ impl<'a> RemedySearch<'a> {
         })
     }
 
-    /// Proposes the order stop-first if nothing but the service's own old task is in the way of the new one.
+    /// Proposes the update order `stop-first` if only the service's own old task is in the way of the new task.
     fn stop_first(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let fits = |judged: &&JudgedNode<'_>| {
@@ -133,12 +138,13 @@ impl<'a> RemedySearch<'a> {
         Some(step(format!("switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
                  new one runs. Each task is then down while it is replaced"
             ),
-            // Without new tasks, the engine stops the old one and leaves the one that waits pending (seen on 28.5).
+            // Without `--force`, Docker stops the old task but leaves the waiting task pending (seen on Docker 28.5).
             docker_update("--update-order stop-first --force", service),
         ).on(self.refused().filter(fits)))
     }
 
-    /// Returns whether one more node could take a task: a constraint to one host rules that out.
+    /// True if adding a node to the swarm could help. It cannot for a global service, or for a service that is
+    /// constrained to one host.
     fn takes_new_nodes(&self) -> bool {
         let names_host = |text: &String| {
             let key = text.split_once("==").map(|(key, _)| key.trim().to_lowercase());
@@ -147,13 +153,14 @@ impl<'a> RemedySearch<'a> {
         !is_global(self.service) && !self.service.constraints.iter().any(names_host)
     }
 
-    /// Returns whether a node would have the resources for a task, were it empty.
+    /// True if a node would have enough resources for the task if it ran no other tasks.
     fn is_large(&self, judged: &JudgedNode<'_>) -> bool {
         let (needed, offered) = (&self.service.needs.reserved, judged.node.offer.resources.as_ref());
         judged.shortages().all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
     }
 
-    /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
+    /// Proposes a rollback if the current image does not support the platform of nodes that the rollback target
+    /// supports.
     fn rollback(&self) -> Option<Advice<'a>> {
         let service = self.service;
         self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
@@ -170,7 +177,8 @@ impl<'a> RemedySearch<'a> {
         Some(step(text, Command::rollback(&service.name)).on(self.refused().filter(fits)))
     }
 
-    /// Proposes to undo the last update if it changed the placement, and nothing refused some node before.
+    /// Proposes undoing the last update if it changed the placement requirements, and some node meets the previous
+    /// requirements.
     fn last_update(&self) -> Option<Advice<'a>> {
         let service = self.service;
         let (rules, editable_fields) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
@@ -209,7 +217,8 @@ impl<'a> RemedySearch<'a> {
         Some(step(text, Command::Plan(group.to_string(), vec![Flag::Pin(format!("{member}IMAGE"))])).on(nodes))
     }
 
-    /// Proposes the nodes that would fit if they took tasks; one that is down only if no other would, or it has the data.
+    /// Proposes activating or bringing back the nodes that would fit if they were available. A node that is down is
+    /// proposed only if no other node would fit, or if it has the service's data.
     fn active_nodes(&self) -> Vec<Advice<'a>> {
         let nodes = self.refused_only(|refusal| *refusal == Refusal::Unavailable);
         let (ready, mut down): (Vec<_>, Vec<_>) = nodes.partition(|judged| judged.node.state == NodeState::Ready);
@@ -268,7 +277,7 @@ impl<'a> RemedySearch<'a> {
             let labels: Vec<String> = labels.collect();
             let add_to = |node: String| Command::LabelNode(node, labels.clone());
             let (labels, host) = (labels.join(", "), &judged.name);
-            // A command that can be pasted must not guess where the data is.
+            // Use a placeholder for the node, because a command that can be pasted must not guess where the data is.
             if self.last.is_data_unlocated() && self.input.world.nodes.len() > 1 {
                 let text = format!("add the label {labels} to the node that has the service's data");
                 return vec![step(text, add_to("NODE".to_owned())).anywhere()];
@@ -298,8 +307,8 @@ impl<'a> RemedySearch<'a> {
         found
     }
 
-    /// Proposes the node with the smallest shortage, and names who reserves most of what is short there. If no node is
-    /// large enough, nothing can be freed.
+    /// Proposes freeing resources on the node with the smallest shortage, and names the service that reserves the most
+    /// there. If that cannot be enough on any node, proposes only a lower reservation.
     fn resources(&self) -> Option<Advice<'a>> {
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
         let large = only().find(|judged| self.is_large(judged));
@@ -332,7 +341,8 @@ impl<'a> RemedySearch<'a> {
         Some(NextStep { command, ..advice(text) }.on([judged]))
     }
 
-    /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
+    /// Proposes freeing a host-mode port that another service uses. If the service's own tasks use the port, proposes
+    /// waiting, adding a node or running fewer tasks.
     fn ports(&self) -> Option<Advice<'a>> {
         let own = &self.service.id;
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
@@ -387,8 +397,8 @@ impl<'a> RemedySearch<'a> {
         Some(advice(format!("install the {} on {}", missing.join(" and the "), judged.name)).on([judged]))
     }
 
-    /// Returns the node that is easiest to make fit. One that a constraint excludes by its name, role or platform is never
-    /// meant to run the task.
+    /// Returns the node that is easiest to make fit. A node that a constraint excludes by name, role or platform is
+    /// skipped, because it is not meant to run the task.
     fn nearest(&self) -> Option<&'a JudgedNode<'a>> {
         let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
         let needs_other_spec =
@@ -396,7 +406,8 @@ impl<'a> RemedySearch<'a> {
         self.refused_only(can_change).min_by_key(|judged| (!is_meant(judged), needs_other_spec(judged)))
     }
 
-    /// Returns whether no node that is as suitable as the nearest has a remedy of its own.
+    /// True if no node that is as suitable as `nearest` has a simple remedy, so the obstacles on `nearest` are worth
+    /// listing.
     fn is_only_way(&self, nearest: &JudgedNode<'_>) -> bool {
         let has_one_kind = |judged: &JudgedNode<'_>| {
             judged.refusals.windows(2).all(|pair| pair.first().map(discriminant) == pair.last().map(discriminant))
@@ -414,7 +425,7 @@ impl<'a> RemedySearch<'a> {
         !self.refused().any(|judged| is_meant(judged) && has_remedy(judged))
     }
 
-    /// Names everything that refuses a node.
+    /// Lists every reason why a node cannot run the task, as one piece of advice.
     fn obstacles(&self, judged: &'a JudgedNode<'a>) -> Advice<'a> {
         let describe = |refusal: &Refusal| match refusal {
             Refusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
@@ -444,12 +455,12 @@ impl<'a> RemedySearch<'a> {
     }
 }
 
-/// Edits what `pinnace set` has no option for.
+/// Builds a `docker service update` command, for settings that `pinnace set` has no option for.
 fn docker_update(options: &str, service: &Service) -> Command {
     Command::Line(format!("docker service update {options} {}", quoted(&service.name)))
 }
 
-/// Returns whether a node satisfies all constraints.
+/// True if a node satisfies all of the service's placement constraints.
 fn is_meant(judged: &JudgedNode<'_>) -> bool {
     !judged.refusals.iter().any(|refusal| matches!(refusal, Refusal::Constraint(_)))
 }
@@ -463,13 +474,14 @@ fn lacks_label(refusal: &Refusal) -> bool {
     matches!(refusal, Refusal::Constraint(text) if demanded_label(text).is_some())
 }
 
-/// Joins the names of nodes; `None` without any.
+/// Joins node names for use in a sentence. Returns `None` if there are no nodes.
 fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> {
     let names: Vec<&str> = nodes.map(|judged| judged.name.as_str()).collect();
     (!names.is_empty()).then(|| join_names(&names, MOST))
 }
 
-/// Returns the argument by which a command names a node: its id if several nodes share the host name.
+/// Returns the argument that identifies a node in a command: the host name, or the node ID if several nodes share that
+/// name.
 fn node_argument(judged: &JudgedNode<'_>) -> String {
     let Node { id, hostname, .. } = judged.node;
     if judged.name == *hostname { hostname.clone() } else { id.to_string() }

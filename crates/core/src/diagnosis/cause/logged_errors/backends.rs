@@ -1,6 +1,7 @@
-//! The services behind one that logs errors: those that its error or its spec names, and those to which a proxy may pass requests.
+//! Examines the backends of a service that logs errors: the services that its error or spec names, and the services
+//! that a proxy may forward requests to.
 //!
-//! A proxy names its backends in a configuration file, which pinnace does not read.
+//! A proxy's backends have to be guessed, because they are listed in a configuration file that pinnace does not read.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ use crate::timeline::activity::{ErrorOnset, LoggedError};
 use crate::timeline::limits::{CLIENT_FOLLOWS, SAME_ONSET, SLACK};
 use crate::world::{Undo, World};
 
-/// The programs whose images are proxies, whatever format their access logs have.
+/// Words in an image name that identify a proxy, whatever the format of its access log.
 const PROXIES: [&str; 7] = ["nginx", "traefik", "caddy", "haproxy", "envoy", "varnish", "proxy"];
 
 pub(crate) fn has_proxy_image(service: &Service) -> bool {
@@ -28,15 +29,16 @@ pub(crate) fn has_proxy_image(service: &Service) -> bool {
     })
 }
 
-/// Returns whether an error is failed requests that a proxy has only passed on.
+/// True if an error consists of failed requests that a proxy only passed on from a backend.
 pub(crate) fn is_passed_on(world: &World, service: &Service, error: &LoggedError) -> bool {
     let has_proxy_log = world.running_log(&service.id).is_some_and(|log| log.is_of_proxy);
-    // A proxy that logs a reason of its own, such as a loop of rewrites, has not passed anything on.
+    // If the proxy logs a reason of its own, such as a rewrite loop, the failure did not come from a backend.
     let has_own_reason = error.explained.is_some() && !error.words.topic.is_about_peer();
     error.requests.is_some() && (has_proxy_image(service) || has_proxy_log) && !has_own_reason
 }
 
-/// Lists the services to which one may pass requests, the likeliest first. A proxy is often in a stack of its own.
+/// Lists the services that `client` may send requests to, the most likely first. For a proxy this includes the services
+/// on its networks, because a proxy often has a stack of its own.
 pub(crate) fn may_be_behind<'a>(world: &'a World, client: &'a Service) -> Vec<&'a Service> {
     let members = world.member_ids(&GroupKey::of(client)).iter().filter_map(|id| world.services.get(id));
     let is_proxy = world.recurring_error(&client.id).is_some_and(|error| is_passed_on(world, client, error));
@@ -50,7 +52,7 @@ pub(crate) fn may_be_behind<'a>(world: &'a World, client: &'a Service) -> Vec<&'
     all.filter(|other| seen.insert(&other.id)).take(2 * NEIGHBOURS).collect()
 }
 
-/// Finds a service behind an error that is down, was scaled to 0, or was removed.
+/// Finds a backend that explains a client's error because it is down, was scaled to 0, or was removed.
 pub(super) fn down<'a>(world: &'a World, client: &'a Service, error: &'a LoggedError) -> Option<UsedService<'a>> {
     let only_down = |suspects: Vec<Suspect<'a>>| {
         suspects.into_iter().filter(Suspect::holds).filter_map(|suspect| match suspect.cause {
@@ -63,13 +65,15 @@ pub(super) fn down<'a>(world: &'a World, client: &'a Service, error: &'a LoggedE
     if used.is_some() || !is_passed_on(world, client, error) || !complaint.named_services().is_empty() {
         return used;
     }
-    // Nothing names the backend, so it has to be the only one that is down. A proxy's own deploy does not excuse its backends.
+    // Nothing names the backend, so blame a service only if it is the only one that is down. The proxy's own deploy
+    // does not excuse its backends.
     let passed_on = Complaint { own_deploy: None, ..complaint };
     let mut behind = only_down(Chain::default().among(&passed_on, may_be_behind(world, client)));
     behind.next().filter(|_| behind.next().is_none())
 }
 
-/// Follows failing calls from service to service, and returns the last one that logs errors. `None` if the calls form a circle.
+/// Follows failing calls from service to service, and returns the last backend that logs errors. Returns `None` if
+/// there is no such backend, or if the calls form a cycle.
 pub(super) fn last_failing<'a>(world: &'a World, client: &'a Service) -> Option<&'a Service> {
     let mut path = vec![client];
     while let Some(next) = failing_backend(world, path[path.len() - 1]) {
@@ -81,7 +85,7 @@ pub(super) fn last_failing<'a>(world: &'a World, client: &'a Service) -> Option<
     path[1..].last().copied()
 }
 
-/// Finds a service that a client calls, and whose own errors began together with the client's.
+/// Finds a service that the client calls, and whose own errors began at the same time as the client's.
 fn failing_backend<'a>(world: &'a World, client: &'a Service) -> Option<&'a Service> {
     let error = world.recurring_error(&client.id)?;
     let is_proxy = is_passed_on(world, client, error);
@@ -91,7 +95,7 @@ fn failing_backend<'a>(world: &'a World, client: &'a Service) -> Option<&'a Serv
     let may_call = |backend: &Service, own: &LoggedError| match error.words.topic {
         _ if !named.is_empty() => true,
         _ if is_proxy => !is_passed_on(world, backend, own),
-        // The same requests fail in both services, and only the backend says why.
+        // The same requests fail in both services, and only the backend logs the reason.
         _ if has_no_reason && !is_new(error) && own.is_like(error) && own.explained.is_some() => true,
         _ if !error.words.addresses.is_empty() || world.used_by(client).all(|used| used.id != backend.id) => false,
         Topic::Disk => own.words.topic == Topic::Disk,
@@ -101,13 +105,13 @@ fn failing_backend<'a>(world: &'a World, client: &'a Service) -> Option<&'a Serv
     let called = if named.is_empty() { may_be_behind(world, client) } else { named.clone() };
     let failing = called.into_iter().filter_map(|backend| Some((backend, world.recurring_error(&backend.id)?)));
     let together = failing.filter(|(backend, own)| own.began_with(error) && may_call(backend, own));
-    // A bad release can make its database log errors, for example by using up the connections.
+    // A bad release of the client can make its database log errors, for example by using up the connections.
     let (backend, _) =
         together.filter(|(_, own)| is_proxy || is_new(own) || !is_new(error)).min_by_key(|(_, own)| !is_new(own))?;
     Some(backend)
 }
 
-/// Finds a service that the error names, if its last deploy lowered a limit and the error began with the tasks of that deploy.
+/// Finds a service that the error names, whose last deploy lowered a resource limit just before the error began.
 pub(super) fn with_lower_limit<'a>(
     world: &'a World,
     client: &'a Service,
@@ -124,7 +128,9 @@ pub(super) fn with_lower_limit<'a>(
     })
 }
 
-/// Returns whether a server may be at fault for an error that names it: it got new tasks at that time, or other clients complain too.
+/// True if a server may be at fault for an error that names it, because the server restarted at that time or its other
+/// clients log errors about it too.
+///
 /// That is not enough to blame the server, but it keeps the blame off the client's own deploy.
 pub(super) fn is_in_doubt(world: &World, client: &Service, server: &Service, error: &LoggedError) -> bool {
     let around_onset = error.oldest.before(CLIENT_FOLLOWS)..=error.oldest.after(SAME_ONSET);

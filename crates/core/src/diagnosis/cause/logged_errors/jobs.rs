@@ -1,4 +1,4 @@
-//! The job that may be why a running service logs errors, as a migration is that breaks the code which runs.
+//! Finds a job that may have made a running service log errors, such as a migration that breaks the running code.
 
 use crate::diagnosis::NEIGHBOURS;
 use crate::swarm::{GroupKey, Service};
@@ -7,7 +7,8 @@ use crate::timeline::activity::LoggedError;
 use crate::timeline::limits::{SAME_ONSET, USUAL_START};
 use crate::world::World;
 
-/// Finds the job with whose run an error began in a task that was there before it. New tasks may have brought the error themselves.
+/// Finds a job that was running, or had just ended, when a service began to log `error`. Only tasks that are older than
+/// the job count, because newer tasks may have introduced the error themselves.
 pub(super) fn suspect<'a>(world: &'a World, service: &Service, error: &LoggedError) -> Option<&'a Service> {
     let past = error.past?;
     let began = past.in_old_tasks.or(error.is_beginning.then_some(error.oldest))?;

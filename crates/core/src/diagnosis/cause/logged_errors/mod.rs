@@ -1,7 +1,9 @@
-//! Who is blamed for an error that a running service keeps logging, and what to do about it.
+//! Finds the cause of an error that a running service keeps logging, and a remedy for it. Start at
+//! [`Attribution::of_errors`].
 //!
-//! `timeline::activity` compares the logs with those of the previous revision. This module collects the other facts, with the help of
-//! `backends` and `jobs`, and `rules::logged_error` decides.
+//! `timeline::activity` compares the logs with those of the previous revision. This module collects the other facts:
+//! `backends` examines the services that the failing service calls, and `jobs` examines recent jobs.
+//! `rules::logged_error` then decides, and never on timing alone. `words` describes the result.
 
 mod backends;
 mod jobs;
@@ -25,13 +27,14 @@ use crate::world::{Undo, UnknownHost, World};
 pub(crate) use self::backends::{has_proxy_image, is_passed_on, may_be_behind};
 
 impl<'a> Attribution<'a> {
-    /// `None` unless a running task of the service keeps logging an error.
+    /// Finds what is to blame for the error that a running service keeps logging. Returns `None` if the service has no
+    /// recurring error.
     pub fn of_errors(world: &'a World, service: &'a Service) -> Option<Self> {
         let error = world.recurring_error(&service.id)?;
         let mut facts = own_facts(world, service, error);
         facts.server = backends::down(world, service, error);
 
-        // A service that only passes on the errors of another has the same remedy.
+        // A service that only passes on a backend's errors gets the backend's remedy.
         let mut remedy = None;
         if facts.server.is_none()
             && let Some(backend) = backends::last_failing(world, service)
@@ -61,8 +64,8 @@ impl<'a> Attribution<'a> {
         Some(Self { remedy: Some(remedy), ..attribution })
     }
 
-    /// Returns whether the error came with the first work of the last deploy. Unlike the blame, this holds while the error pauses, so
-    /// that a watch keeps waiting for it.
+    /// True if the error began as soon as the tasks of the last deploy started working. Unlike `blames_deploy`, this
+    /// stays true while the error pauses, so that the change watch keeps waiting for the error.
     pub(in crate::diagnosis) fn came_with_deploy(&self) -> bool {
         self.suspects.iter().any(|suspect| {
             let is_linked = suspect.is_deploy() && suspect.link == Some(Link::FailedFromFirstTask);
@@ -71,7 +74,7 @@ impl<'a> Attribution<'a> {
     }
 }
 
-/// Returns whether a service keeps logging errors for which no other service is blamed.
+/// True if a service keeps logging errors, and no other service is blamed for them.
 pub fn has_own_errors(world: &World, service: &Service) -> bool {
     Attribution::of_errors(world, service).is_some_and(|attribution| attribution.blamed_server().is_none())
 }
@@ -96,12 +99,13 @@ fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError)
     }
 }
 
-/// Returns the last deploy, if the tasks that were read have its revision, and the log that stands for its start is from that time.
+/// Returns the last deploy, if the logs that were read can be used to judge it. The tasks must have the deployed
+/// revision, and the earliest known log of that revision must date from the deploy.
 fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error: &LoggedError) -> Option<Deploy<'a>> {
     let read = &world.running_log(&service.id)?.tasks;
     let task =
         world.running_tasks(&service.id).filter(|task| read.contains_key(&task.id)).max_by_key(|task| task.created)?;
-    // A revision that Docker has rolled back is nothing to return to.
+    // After Docker's own rollback, the previous revision is the failed one, so it is no rollback target.
     if !service.is_revision_of(task) || service.rollback().is_some() {
         return None;
     }
@@ -122,7 +126,8 @@ fn may_be_elsewhere(world: &World, service: &Service, error: &LoggedError) -> bo
         || named.iter().any(|server| backends::is_in_doubt(world, service, server, error))
 }
 
-/// Returns whether calls to another node get no answer from some nodes, while the same revision makes them without errors from others.
+/// True if the error looks like a network problem: calls to another node get no answer from some nodes, while the same
+/// revision works on other nodes.
 fn is_about_route(world: &World, service: &Service, error: &LoggedError) -> bool {
     let [failing, working] = tasks_by_error(world, service, error);
     error.words.is_unreachable
@@ -130,7 +135,10 @@ fn is_about_route(world: &World, service: &Service, error: &LoggedError) -> bool
         && FailingCall::of(world, service, &error.words, &failing).is_some_and(|call| call.crosses_nodes())
 }
 
-/// Services often fail for each other while they are being replaced. Such errors can look current until their paths are requested again.
+/// True if an error last occurred during a rollout in the service's group, and has paused since.
+///
+/// Services often fail because of each other while their tasks are replaced. Such errors can look current until the
+/// same paths are requested again.
 fn ended_in_rollout(world: &World, service: &Service, error: &LoggedError) -> bool {
     let has_paused =
         world.running_log(&service.id).is_some_and(|log| log.read.since(error.last) > error.telling_pause());
@@ -139,10 +147,11 @@ fn ended_in_rollout(world: &World, service: &Service, error: &LoggedError) -> bo
     has_paused && rollouts.any(|rollout| rollout.started <= Some(error.last) && Some(error.last) <= rollout.completed)
 }
 
-/// Returns the next step for an error for which nothing is blamed. It follows what the error names.
+/// Chooses a next step for an error whose cause is unknown, based on the hosts or resources that the error names.
 fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remedy {
     let (words, name) = (&error.words, service.name.clone());
-    // A proxy that follows the swarm stops calling a replaced task by itself, after a few seconds.
+    // Advise a restart only if the calls persist. A swarm-aware proxy stops calling a replaced task by itself after a
+    // few seconds.
     if to_unused_addresses(world, service).is_some_and(|stale| stale.last.since(stale.oldest) >= USUAL_START) {
         return step(
             format!("restart {name} so that it resolves the address again"),
@@ -158,7 +167,7 @@ fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remed
     }
     let [failing, _] = tasks_by_error(world, service, error);
     let Some(call) = FailingCall::of(world, service, words, &failing) else {
-        // With several services to choose from, only the log shows which one fails most.
+        // If the error names several services, only the log shows which of them fails most.
         return Remedy::ReadLog(service.id.clone());
     };
     let server_error = world.ongoing_error(&call.server.id);
@@ -173,6 +182,7 @@ fn where_to_look(world: &World, service: &Service, error: &LoggedError) -> Remed
 
 fn check_outside_host(world: &World, service: &Service, words: &LastWords) -> Option<NextStep> {
     let [UnknownHost::Outside(host), ..] = world.unknown_hosts(service, words)[..] else { return None };
-    // A proxy's error also names the site that its visitor asked for.
+    // A proxy's error also names the site that the visitor requested, so an outside host counts only if no service is
+    // named.
     callees(world, service, words).is_empty().then(|| advice(format!("check {host}, which is outside the swarm")))
 }

@@ -1,4 +1,4 @@
-//! The words for who is blamed for a logged error.
+//! Describes the cause of a logged error to the user.
 
 use crate::diagnosis::Attribution;
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection};
@@ -6,7 +6,7 @@ use crate::text::clean;
 use crate::time::span;
 
 impl Attribution<'_> {
-    /// Adds to a text where the logged errors come from, if that is known.
+    /// Appends the origin of the logged errors to `text`, if it is known. An example is `, since the last deploy`.
     pub(crate) fn with_origin(&self, text: &str) -> String {
         let is_inherited = self.suspects.first().is_some_and(|first| first.link == Some(Link::Inherited));
         clean(&match self.cause() {
@@ -19,7 +19,8 @@ impl Attribution<'_> {
         })
     }
 
-    /// Says who is blamed for the logged error, or else what is known about the service's last deploy.
+    /// Describes what is blamed for the logged error. If nothing is blamed, describes what is known about the service's
+    /// last deploy.
     pub fn describe_error_cause(&self) -> Option<String> {
         let suspect = self.error.and(self.suspects.first())?;
         Some(clean(&match (&suspect.cause, suspect.objection) {
@@ -40,7 +41,7 @@ impl Attribution<'_> {
                 };
                 format!("likely: the deploy{}. {reason}", deploy.describe(", which changed"))
             }
-            // Only the numbers of failed requests were compared, so their reason may be new.
+            // Only the numbers of failed requests were compared, so the reason for the failures may still be new.
             (_, Some(Objection::TroubleIsOlder)) if self.error?.explained.is_some() => {
                 "unknown. These requests failed with the previous revision too.".to_owned()
             }

@@ -1,4 +1,8 @@
-//! Prepares the facts that the rules read, from the world and its tasks. Nothing is judged here.
+//! Collects the facts that the rules read, without judging them. The facts come only from the world, so that plans can
+//! use them too.
+//!
+//! `own` covers the failing service's own spec and tasks, `peers` the services that it uses, and `nodes` the nodes that
+//! it runs on.
 
 mod nodes;
 mod own;

@@ -1,4 +1,4 @@
-//! The facts about the nodes on which a service fails and works.
+//! Collects the facts about the nodes on which a service fails, and the nodes on which it works.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,10 @@ use crate::swarm::NodeId;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::Fault;
 
-/// `None` unless its present revision has failed twice in one slot, in a swarm of several nodes. Tasks that one outage ended together
-/// have no node in common.
+/// Collects where a service fails and where it works. Returns `None` unless the current revision has failed twice in
+/// the same slot, in a swarm with several nodes.
+///
+/// The repeat is required because tasks that were ended together by one outage do not point to a node.
 pub(in crate::diagnosis::cause) fn nodes<'a>(trouble: &Trouble<'a>) -> Option<NodeFacts<'a>> {
     let (newest, earlier) = trouble.failures.split_first()?;
     let repeats = earlier.iter().any(|task| task.series() == newest.series());
@@ -38,16 +40,16 @@ pub(in crate::diagnosis::cause) fn is_about_machine(trouble: &Trouble<'_>) -> bo
         || trouble.failures.first().is_some_and(|task| task.reason().fault() == Fault::Node)
 }
 
-/// Returns whether another service, on another node, works with the host that a service cannot connect to.
+/// True if a client on another node works with the host that the failing service cannot connect to.
 fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> bool {
     let world = trouble.world;
     let named = Complaint::of_crashes(trouble).named_services().into_iter().flat_map(|server| world.clients_of(server));
     let hosts = trouble.last_words().into_iter().flat_map(|words| &words.addresses).map(|(host, _)| *host);
-    // In another network, the name of a service means another host.
+    // Only outside hosts are matched by name, because a service name means a different host on another network.
     let outside = hosts.filter(|host| world.answering(trouble.service, *host).next().is_none());
     let naming = outside.flat_map(|host| world.naming(host));
 
-    // After its first crash, a client looks healthy until the second.
+    // After its first crash, a client looks healthy until its second crash.
     let mut working = named
         .chain(naming)
         .filter(|client| world.is_serving(&client.id) && world.recurring_error(&client.id).is_none());

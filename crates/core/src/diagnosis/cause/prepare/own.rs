@@ -1,4 +1,5 @@
-//! The facts about a service's own spec and tasks: its nodes, its last failure, and its deploy.
+//! Collects the facts about a failing service's own spec and tasks: its placement, its last failure, and its last
+//! deploy.
 
 use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
@@ -30,7 +31,7 @@ pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> Place
     facts.lacks_node =
         is_unplaced || (!world.nodes.is_empty() && !world.candidates(service).iter().any(|node| node.takes_tasks()));
 
-    // The engine counts any end of a new task as a failure, also for a drain.
+    // Docker counts any end of a new task as a failure of the update, even if the node was drained.
     if let Some(update) = &service.update
         && service.is_rollout_paused()
     {
@@ -104,7 +105,8 @@ fn failed_rollback<'a>(trouble: &Trouble<'a>) -> Option<(&'a str, &'a str)> {
     (is_from_start && !may_have_worked && failed_here(world, service, newer)).then_some((newer, older))
 }
 
-/// Returns when a service got the image that its last edit kept, unless a task has lasted with it or Docker completed its rollout.
+/// If the last deploy only edited settings, returns when the service got its current image. Returns `None` if that
+/// image is known to have worked, because a task stayed up or Docker completed the rollout.
 fn unproven_image(trouble: &Trouble<'_>) -> Option<Time> {
     let Trouble { world, service, .. } = *trouble;
     let edit = trouble.deploy.as_ref().filter(|deploy| deploy.images().is_none())?;
@@ -132,7 +134,8 @@ fn fate(trouble: &Trouble<'_>) -> Fate {
     }
 }
 
-/// Returns whether a task of the replaced revision took the place of the last failure, and outlived the crashes.
+/// True if the service had recovered before its revision was replaced: a later task with the same image stayed up
+/// clearly longer than the crashed tasks.
 fn had_recovered(trouble: &Trouble<'_>) -> bool {
     let Some(last) = trouble.failures.first() else { return false };
     let lives = trouble.failures.iter().filter_map(|task| Some(trouble.run_of(task)?.uptime.at_most));
@@ -149,7 +152,7 @@ fn start(trouble: &Trouble<'_>, written: Time) -> Start {
         if trouble.is_broken_member() && fails_since_new_image(&Past::of(trouble.world, trouble.service)) {
             return Start::NeverUp;
         }
-        // A drain pauses a rollout too, and then all tasks run.
+        // A drain can pause a rollout too, but then all tasks are running.
         let is_short = trouble.health.running < trouble.health.desired;
         let had_come_up = trouble.timeline.runs.iter().any(|run| {
             run.is_current

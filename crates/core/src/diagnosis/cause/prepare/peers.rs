@@ -1,4 +1,4 @@
-//! The facts about a service that a failing one uses, and about its other clients.
+//! Collects the facts about a server that a failing service uses, and about that server's other clients.
 
 use crate::diagnosis::NEIGHBOURS;
 use crate::diagnosis::cause::complaint::Complaint;
@@ -24,7 +24,8 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
         topic: complaint.topic(),
         own_deploy,
         worked_at: crashes.and_then(|trouble| worked_at(trouble, used)),
-        // A program that keeps running says what it lacks, so its errors about any host count for the servers in its spec.
+        // A program that keeps running logs what it is missing, so its errors about any host count against the servers
+        // in its spec.
         is_named: is_named || (crashes.is_none() && complaint.topic().is_about_peer()),
         is_behind_running: between.any(|other| other.is_none_or(|other| !other.is_down())),
         has_returned: crashes.is_some_and(|trouble| has_returned(trouble, used)),
@@ -36,8 +37,11 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
     }
 }
 
-/// Returns a time at which a service was not crashing yet: that of a deploy which Docker completed, or the earliest at which the
-/// crash loop can have begun. Each crash takes some writes, so the number of all writes since one of its server limits their number.
+/// Returns a time at which a service was not yet crashing: the time of a deploy that Docker completed, or the earliest
+/// possible start of the crash loop.
+///
+/// Each crash takes several writes to the managers' store. The number of writes since a write to the `used` service
+/// therefore limits how many crashes there can have been.
 fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     let completed = trouble.deploy.as_ref().filter(|_| trouble.passed_monitor()).map(|deploy| deploy.at);
     let Some((server, first)) = used.service.zip(trouble.failures.last()) else { return completed };
@@ -51,7 +55,8 @@ fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     earliest.max().max(completed)
 }
 
-/// Lists the other clients of a service that changed. Nothing about one that is down depends on them.
+/// Lists the other clients of a server that was deployed or restarted. The list is empty for a server that is down,
+/// because other clients do not affect that verdict.
 pub(in crate::diagnosis::cause) fn other_clients<'a>(
     complaint: &Complaint<'_, 'a>,
     used: &UsedService<'a>,
@@ -64,7 +69,8 @@ pub(in crate::diagnosis::cause) fn other_clients<'a>(
     others.filter(|client| !used.through.contains(&&*client.name)).collect()
 }
 
-/// `None` for a client that says nothing about its server.
+/// Classifies how another client of the `used` service is doing. Returns `None` if the client gives no evidence either
+/// way.
 fn client(world: &World, client: &Service, used: &UsedService<'_>) -> Option<Client> {
     if world.is_serving(&client.id) {
         return Some(match world.recurring_error(&client.id) {
@@ -74,25 +80,26 @@ fn client(world: &World, client: &Service, used: &UsedService<'_>) -> Option<Cli
             None => Client::Unread,
         });
     }
-    // Few logs are read in a large outage, which spares most clients their timelines.
+    // Few logs are read during a large outage, so this check avoids building a timeline for most clients.
     world.postmortem(&client.id)?;
     let trouble = Trouble::of(world, client)?;
     (trouble.topic().is_about_peer() && trouble.began.may_follow(used.at?)).then_some(Client::Broke)
 }
 
-/// Returns whether a service failed until the one that it uses got new tasks, and has had no failed start since they run.
+/// True if the client kept failing until the `used` service got new tasks, and has had no failed start since those
+/// tasks came up.
 fn has_returned(trouble: &Trouble<'_>, used: &UsedService<'_>) -> bool {
     let (Some(service), Some(at), Some(failed)) = (used.service, used.at, trouble.failures.first()) else {
         return false;
     };
     let mut tasks = trouble.world.tasks(&service.id).iter().filter(|task| task.desired <= TaskState::Running);
-    // Tasks that were made before the trouble may have waited for a node.
+    // Tasks that were created before the failures began may have waited for a node, and started much later.
     let late_start =
         tasks.clone().filter_map(|task| task.since).min().filter(|up| up.since(trouble.began.at) > LATE_START);
     let Some(at) = (!trouble.began.may_follow(at)).then_some(at).or(late_start) else { return false };
     let delay = trouble.service.restart_delay;
     let failed_until_then = failed.since.is_some_and(|end| at.since(end) <= STILL_FAILING + delay);
-    // A task is created before its restart delay.
+    // Docker creates a task before the restart delay, so the task starts that much later.
     let started = failed.created.unwrap_or_default().after(delay);
     let was_not_up = |task: &Task| match task.since {
         Some(up) if task.state == TaskState::Running => started.since(up) <= SLACK,

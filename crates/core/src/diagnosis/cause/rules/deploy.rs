@@ -1,4 +1,4 @@
-//! The rule about a service's own last deploy.
+//! Decides whether a service's own last deploy is to blame for its failures.
 
 use std::time::Duration;
 
@@ -9,42 +9,42 @@ use crate::swarm::postmortem::Topic;
 use crate::time::Time;
 use crate::timeline::limits::{EDIT_FOLLOWS, FIRST_FAILURE, LONGEST_PULL, NEW_REVISION, SETTLED};
 
-/// How the tasks of a deploy began.
+/// Whether the first tasks of a deploy came up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Start {
-    /// None has failed, and none was missing from the start.
+    /// No task has failed, and no task was missing from the start.
     #[default]
     NoFailure,
-    /// The first one never came up.
+    /// The deploy's first task never came up.
     NeverUp,
-    /// They came up, and failed sooner or later.
+    /// The tasks came up, and failed sooner or later.
     Up,
 }
 
-/// What became of a deploy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Fate {
     #[default]
     Stands,
-    /// The engine completed it, which it would not have if tasks had failed as soon as they do now.
+    /// Docker completed the deploy, which it would not have done if tasks had failed as quickly as they do now.
     PassedMonitor,
     PausedByFailure,
     TakenBack,
-    /// A later deploy has ended the failures.
+    /// A later deploy ended the failures.
     Replaced,
-    /// The failures had ended before a later deploy came.
+    /// The failures had already ended when a later deploy replaced the revision.
     ReplacedWhenWell,
 }
 
-/// What an error points to.
+/// What the failed task's error suggests as the cause.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Pointer {
     #[default]
     Nothing,
-    /// A variable that the deploy changed.
+    /// The error mentions an environment variable that the deploy changed.
     Edit,
     OutsideHost,
-    /// A service that does not answer, and was tried from one node only. An image does not change that route.
+    /// Calls to another service time out, and were tried from only one node. A new image does not change that network
+    /// route.
     Route,
 }
 
@@ -52,22 +52,22 @@ pub(in crate::diagnosis::cause) enum Pointer {
 pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     /// `None` if the service has had no deploy since it was created.
     pub deploy: Option<Deploy<'a>>,
-    /// The images before and after a rollback, if the first one crashed and the second one has not worked since.
+    /// The images before and after a rollback, if the newer image crashed and the older image has not worked since.
     pub failed_rollback: Option<(&'a str, &'a str)>,
     pub fate: Fate,
     pub start: Start,
     pub began: Beginning,
-    /// For how long its revision can have run before the trouble.
+    /// The longest time that the deployed revision can have run before the failures began.
     pub quiet_time: Duration,
-    /// The times after which its tasks crash now.
+    /// How long each of the recently crashed tasks had been up.
     pub crash_times: Vec<Duration>,
     pub topic: Topic,
     pub points_to: Pointer,
     pub lacks_memory: bool,
     pub failed_before: bool,
-    /// When it got its image, if that is not known to have worked since.
+    /// When the service got its current image, if that image is not known to have worked.
     pub unproven_image: Option<Time>,
-    /// Set if other tasks of its revision work.
+    /// True if other tasks of the same revision are working.
     pub has_survivors: bool,
 }
 
@@ -94,7 +94,8 @@ impl<'a> DeployFacts<'a> {
         }
     }
 
-    /// Returns whether the trouble began no later after the deploy than its tasks crash now. The first of them also pulled the image.
+    /// True if the failures began about as soon after the deploy as tasks now take to crash. The limit is generous,
+    /// because the first task also had to pull the image.
     fn failed_from_first_task(&self) -> bool {
         let longest = self.crash_times.iter().filter(|time| **time < LONGEST_PULL).max();
         match self.start {
@@ -108,7 +109,8 @@ impl<'a> DeployFacts<'a> {
         matches!(self.fate, Fate::TakenBack | Fate::PausedByFailure) || self.failed_from_first_task()
     }
 
-    /// Returns whether a new image has run out of memory. A leak takes its time, and may end one task long before the others.
+    /// True if a recently deployed image has run out of memory. The time limit is long, because a leak takes time, and
+    /// may end one task long before the others.
     fn outgrows_memory(&self, deploy: &Deploy<'_>) -> bool {
         self.lacks_memory && deploy.images().is_some() && self.began.at.since(deploy.at) <= NEW_REVISION
     }

@@ -1,4 +1,4 @@
-//! The rule about an error that a running service keeps logging. Timing alone blames nobody.
+//! Decides what is to blame for an error that a running service keeps logging. Timing alone is never enough.
 
 use std::time::Duration;
 
@@ -11,24 +11,25 @@ use crate::timeline::activity::ErrorOnset;
 #[derive(Clone, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(in crate::diagnosis::cause) struct ErrorFacts<'a> {
-    /// A service behind the error that is down, fails too, or has just lost resources.
+    /// A backend that may explain the error, because it is down, logs errors too, or has just had a resource limit
+    /// lowered.
     pub server: Option<UsedService<'a>>,
-    /// A job that was running when tasks from before it began to log the error.
+    /// A job that was running when tasks older than the job began to log the error.
     pub job: Option<&'a Service>,
-    /// The last deploy, if the logs on both sides of it were compared.
+    /// The last deploy, if the logs from before and after it were compared.
     pub deploy: Option<Deploy<'a>>,
     pub onset: ErrorOnset,
-    /// For how long the tasks of that deploy are known to have run without the error.
+    /// How long the tasks of the last deploy are known to have run without the error.
     pub clean_start: Option<Duration>,
-    /// An earlier deploy with whose first work the error came.
+    /// An earlier deploy whose tasks logged the error from the start.
     pub origin: Option<Deploy<'a>>,
-    /// Set if the service is back on the revision from before that earlier deploy.
+    /// True if the service has been rolled back to the revision from before the `origin` deploy.
     pub is_origin_undone: bool,
-    /// Set if the error names an environment variable that the last deploy changed.
+    /// True if the error names an environment variable that the last deploy changed.
     pub names_edit: bool,
-    /// Set if the error is about the node, or about a host that may be at fault itself.
+    /// True if the error is about the node, or about another host that may itself be at fault.
     pub may_be_elsewhere: bool,
-    /// Set if the error has not occurred since a rollout in the stack ended.
+    /// True if the error has not occurred since a rollout in the stack ended.
     pub ended_in_rollout: bool,
 }
 

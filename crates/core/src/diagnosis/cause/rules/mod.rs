@@ -1,5 +1,9 @@
-//! The rules that give each suspect its link and its objection. Each reads only the facts that are declared beside it, and neither
-//! the world nor a task.
+//! The rules that give each suspect its `Link` (evidence for it) and its `Objection` (evidence against it).
+//!
+//! Each file has one rule, which reads only the struct of facts that is declared beside it, and never the world or a
+//! task. `deploy` judges the service's own deploy, `peer` a service that it uses, and `node` a node that failures
+//! share. `placement` judges what keeps tasks from starting, `resource` what a failed task lacked, and `logged_error`
+//! an error of running tasks.
 
 pub(super) mod deploy;
 pub(super) mod logged_error;
@@ -12,13 +16,13 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// When a trouble began.
+/// When a service's failures began, and how precisely that is known.
 #[derive(Clone, Copy, Debug, Default)]
 pub(in crate::diagnosis) struct Beginning {
     pub at: Time,
-    /// Set if it may have begun before: the engine keeps five tasks of a slot.
+    /// True if the failures may have begun before `at`, because Docker keeps only five tasks per slot.
     pub is_forgotten: bool,
-    /// By how much its cause may seem to have come later.
+    /// How long after `at` an event may be dated, and still count as a possible cause.
     pub slack: Duration,
 }
 

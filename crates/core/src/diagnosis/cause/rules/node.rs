@@ -1,4 +1,4 @@
-//! The rule about the nodes that failures have in common.
+//! Decides whether a node that several failures have in common is to blame for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,21 +6,21 @@ use crate::diagnosis::cause::suspect::{Cause, Link, Suspect};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{NodeId, ServiceId};
 
-/// Where a service fails again and again.
+/// The nodes on which a service fails repeatedly, and the nodes on which it works.
 #[derive(Clone, Default)]
 pub(in crate::diagnosis::cause) struct NodeFacts<'a> {
     pub service: ServiceId,
     pub failing: BTreeSet<&'a NodeId>,
     pub working: BTreeSet<&'a NodeId>,
-    /// Set if a task of its revision ran through its last failure.
+    /// True if another task of the same revision kept running through the service's last failure.
     pub works_elsewhere: bool,
     pub is_about_machine: bool,
     pub topic: Topic,
-    /// Set if a task on another node works with the host that it cannot connect to.
+    /// True if a task on another node works with the host that this service cannot connect to.
     pub is_reached_elsewhere: bool,
 }
 
-/// Returns whether a failure has a cause that leaves nothing for a node to explain.
+/// True if a failure already has a cause that rules out blaming a node.
 pub(in crate::diagnosis::cause) fn is_explained(suspects: &[Suspect<'_>], is_about_machine: bool) -> bool {
     suspects.iter().filter(|suspect| suspect.holds()).any(|suspect| match &suspect.cause {
         Cause::Service(used) => !used.event.is_change(),
@@ -30,7 +30,8 @@ pub(in crate::diagnosis::cause) fn is_explained(suspects: &[Suspect<'_>], is_abo
     })
 }
 
-/// Finds the nodes on which a revision fails that works elsewhere, or on which alone unrelated services fail in one way.
+/// Finds the suspect nodes, each with the services that fail on it. A node is suspect if a revision fails there but
+/// works elsewhere, or if unrelated services fail only there and in the same way.
 pub(in crate::diagnosis::cause) fn shared(all: &[NodeFacts<'_>]) -> BTreeMap<NodeId, Vec<ServiceId>> {
     let confined: Vec<_> = all.iter().filter(|facts| facts.is_confined()).collect();
     let mut found = BTreeMap::<NodeId, Vec<ServiceId>>::new();
@@ -46,7 +47,7 @@ pub(in crate::diagnosis::cause) fn shared(all: &[NodeFacts<'_>]) -> BTreeMap<Nod
     found
 }
 
-/// Returns what ties such a node to a service with these other suspects.
+/// Returns the evidence that connects a suspect node to a service's failure, given the service's other `suspects`.
 pub(in crate::diagnosis::cause) fn link(suspects: &[Suspect<'_>], has_survivors: bool) -> Link {
     if suspects.iter().any(|suspect| matches!(suspect.cause, Cause::Disk)) {
         Link::ExplainsEngineError
@@ -62,12 +63,16 @@ impl NodeFacts<'_> {
         self.failing.is_disjoint(&self.working) && self.failing.len() <= self.working.len().max(1)
     }
 
-    /// In a small swarm, two services that are broken in their own ways often share a node by chance, and so do two clients of one host.
+    /// True if two services fail in a way that points to their shared node.
+    ///
+    /// Sharing a node is not enough. In a small swarm that often happens by chance, to two independently broken
+    /// services or to two clients of one host.
     fn fails_like(&self, other: &Self) -> bool {
         if self.is_about_machine && other.is_about_machine {
             return true;
         }
-        // Timeouts are about the node's routes, wherever they lead. Any other error is an answer, and says nothing about another host.
+        // Timeouts point to the node's network, whichever host was called. Any other error is an answer from one host,
+        // and proves nothing about another host.
         if self.topic == Topic::Timeout && other.topic == Topic::Timeout {
             self.is_reached_elsewhere || other.is_reached_elsewhere
         } else {

@@ -1,4 +1,4 @@
-//! The rule about a service that a failing one uses, whether that crashes or logs errors.
+//! Decides whether a server is to blame for the crashes or logged errors of a client that uses it.
 
 use super::Beginning;
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
@@ -7,18 +7,18 @@ use crate::swarm::postmortem::Topic;
 use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, CLIENT_FOLLOWS, NEW_REVISION, RESTART, SLACK};
 
-/// How another client of a server fares.
+/// The state of another client of the suspected server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Client {
-    /// It runs, and keeps logging no error.
+    /// The client is running, and has no recurring error.
     Works,
-    /// It runs, and its log was not read.
+    /// The client is running, but its log has not been read.
     Unread,
-    /// It runs, and logs errors that may or may not be about the server.
+    /// The client is running, and logs errors that may or may not be about the server.
     LogsErrors,
-    /// It runs, and logs errors about a peer.
+    /// The client is running, and logs errors about its calls to another host.
     Complains,
-    /// It has crashed with errors about a peer since the server changed.
+    /// The client has crashed since the server changed, with errors about its calls to another host.
     Broke,
 }
 
@@ -28,17 +28,20 @@ pub(in crate::diagnosis::cause) struct PeerFacts {
     pub began: Beginning,
     pub last_failure: Option<Time>,
     pub topic: Topic,
-    /// When the client got its present revision.
+    /// When the client got its current revision.
     pub own_deploy: Option<Time>,
-    /// A time at which the client is known to have worked, although Docker has forgotten when it began to fail.
+    /// A time at which the client is known to have worked. This helps when Docker's task history no longer shows when
+    /// the failures began.
     pub worked_at: Option<Time>,
-    /// Set if the error names the server, or the first service on the way to it. Otherwise only the spec does.
+    /// True if the client's error names the server, or the first service on the way to the server. Otherwise, only the
+    /// client's spec does.
     pub is_named: bool,
-    /// Set if a service on the way to it is up.
+    /// True if the client depends on the server through another service that is still up.
     pub is_behind_running: bool,
-    /// Set if the client failed until the server got new tasks, and has had no failed start since they run.
+    /// True if the client kept failing until the server got new tasks, and has had no failed start since those tasks
+    /// came up.
     pub has_returned: bool,
-    /// Set if a task of the client works that started after the server changed.
+    /// True if the client has a working task that was created after the server changed.
     pub has_later_survivor: bool,
     pub other_clients: Vec<Client>,
 }
@@ -52,7 +55,7 @@ impl PeerFacts {
         if matches!(used.event, Event::Absent) {
             return Suspect::new(Cause::Service(used), Link::NoSuchName);
         }
-        // A service that is down explains an error about it, however long ago its own cause began.
+        // A server that is down explains an error that names it, no matter how long ago the server went down.
         if !used.event.is_change() && self.is_named && !self.is_behind_running {
             return Suspect::new(Cause::Service(used), link);
         }
@@ -70,23 +73,28 @@ impl PeerFacts {
         Suspect { cause: Cause::Service(used), link: is_linked.then_some(link), objection }
     }
 
-    /// Returns whether the client is not known to have worked after an event. Of a crash loop, Docker keeps only the last minute, so
-    /// the time since the event says nothing.
+    /// True if the client's failures may have begun with the server's event, because the client is not known to have
+    /// worked afterwards.
+    ///
+    /// Docker keeps only about the last minute of a crash loop, so a long gap after the event proves nothing in that
+    /// case.
     fn may_have_begun_with(&self, used: &UsedService<'_>) -> bool {
         let Some(at) = used.at else { return true };
-        // A timeout is as likely about the way to a server that runs.
+        // If the server is running, a timeout is just as likely to be a network problem.
         let is_route = used.event.is_change() && self.topic == Topic::Timeout;
         let is_open = self.began.is_forgotten && !is_route;
         let reach = if is_open { NEW_REVISION } else { CLIENT_FOLLOWS };
         self.began.at.since(at) <= reach && self.worked_at <= Some(at.after(CLIENT_FOLLOWS))
     }
 
-    /// A server that went down is a suspect even if no error is about it, unless the client was deployed well after that.
+    /// True if the server went down, and the client was not deployed well after that. Such a server is a suspect even
+    /// if no error mentions it.
     fn is_outage_after_own_deploy(&self, used: &UsedService<'_>) -> bool {
         !used.event.is_change() && used.at.is_none_or(|at| self.own_deploy <= Some(at.after(CLIENT_FOLLOWS)))
     }
 
-    /// Returns whether an event is known to have come after the client's own deploy, and before its trouble.
+    /// True if the server's event is known to have come after the client's own deploy, and before the client's
+    /// failures.
     fn came_last(&self, used: &UsedService<'_>) -> bool {
         let is_before = used.at <= Some(self.began.at.after(SLACK));
         !self.began.is_forgotten && is_before && used.at > self.own_deploy.map(|at| at.after(CERTAIN_DEPLOY))
@@ -99,11 +107,11 @@ impl PeerFacts {
         if self.has_later_survivor {
             return Some(Objection::WorksForOthers);
         }
-        // That it works now says nothing about a failure while it restarted.
+        // A server that works now may still have caused a failure while it was restarting.
         if used.fails_others || self.last_failure <= used.at.map(|at| at.after(RESTART)) {
             return None;
         }
-        // A password or a name can be wrong for one client alone.
+        // A password or a host name can be wrong for just one client.
         if matches!(self.topic, Topic::Password | Topic::Unresolved) && self.came_last(used) {
             return None;
         }
@@ -122,7 +130,7 @@ impl PeerFacts {
 mod tests {
     use super::*;
 
-    /// A client that has failed to connect from so many seconds after the event on.
+    /// Returns the facts for a client whose connection failures began `seconds` after the server's event.
     fn after(seconds: i64, is_forgotten: bool) -> PeerFacts {
         PeerFacts {
             began: Beginning { at: Time(seconds * 1000), is_forgotten, slack: SLACK },
@@ -166,7 +174,7 @@ mod tests {
             (Event::Restarted, beside(&[Client::Works, Client::Complains]), used, None),
             (Event::Restarted, PeerFacts { has_later_survivor: true, ..beside(&[]) }, used, works),
             (Event::Restarted, PeerFacts { topic: Topic::Password, ..beside(&[Client::Works]) }, used, None),
-            // However late the operator comes, unless the client has worked since.
+            // The server is blamed however late the user looks, unless the client has worked since.
             (Event::Restarted, after(7200, true), used, None),
             (Event::Restarted, PeerFacts { worked_at: Some(Time(600_000)), ..after(7200, true) }, None, None),
             (Event::Fails, PeerFacts { topic: Topic::NoError, ..after(7200, true) }, used, None),

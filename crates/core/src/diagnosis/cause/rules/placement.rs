@@ -1,16 +1,16 @@
-//! The rule about what keeps a service's tasks from starting, whatever made them end.
+//! Decides what keeps a service's tasks from starting, regardless of why the previous tasks ended.
 
 use crate::diagnosis::cause::suspect::{Cause, Link, Suspect};
 use crate::swarm::Node;
 
 #[derive(Default)]
 pub(in crate::diagnosis::cause) struct PlacementFacts<'a> {
-    /// The nodes that are down or drained, if the tasks that they had run nowhere else.
+    /// The down or drained nodes whose tasks of this service are not running anywhere else.
     pub left: Vec<&'a Node>,
-    /// The node that a new task had to leave, if the engine paused the rollout for that.
+    /// The node that a new task had to leave, if that made Docker pause the update.
     pub paused_by: Option<&'a Node>,
     pub lacks_node: bool,
-    /// The number of restarts, if they are used up.
+    /// The restart policy's maximum number of attempts, if Docker has reached it.
     pub gave_up: Option<u64>,
     pub is_left_down: bool,
 }

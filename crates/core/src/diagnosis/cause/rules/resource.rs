@@ -1,4 +1,4 @@
-//! The rule about what the task that failed last has lacked.
+//! Decides whether the last failed task lacked a resource, such as memory, disk space, a port or its image.
 
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ const KILLED: i64 = 137;
 #[derive(Clone, Copy, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
-    /// The engine's error.
+    /// The error that Docker reports for the task.
     pub error: &'a str,
     pub exit_code: Option<i64>,
-    /// What its log's error is about.
+    /// What the error in the task's log is about.
     pub topic: Topic,
     pub log_error: &'a str,
     pub uptime: Duration,
     pub lacked_image: bool,
-    /// Set if the disk of its node was measured, and is full.
+    /// True if the disk of the task's node was measured, and is full.
     pub is_disk_full: bool,
-    /// Set if only the paused rollout is left of the failure: a later task has lasted on the same node.
+    /// True if a later task has stayed up on the same node, so that only the paused update remains of the failure.
     pub has_ended: bool,
     pub has_memory_limit: bool,
-    /// `None` if its container was not read.
+    /// Whether Docker reports an out-of-memory kill, or `None` if the container was not inspected.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<&'a StaleVolume>,
 }
@@ -61,13 +61,14 @@ impl<'a> FailureFacts<'a> {
         Some(Suspect { objection: self.has_ended.then_some(Objection::HasEnded), ..Suspect::new(cause, link) })
     }
 
-    /// Docker sends the same signal as the kernel to an unhealthy task that does not stop.
+    /// True unless the task's exit rules out a kill by the kernel. An unhealthy task does not count, because Docker
+    /// also sends SIGKILL if such a task does not stop.
     fn may_be_kernel_kill(&self) -> bool {
         self.exit_code.is_none_or(|code| code == KILLED) && Reason::of(self.error) != Reason::Unhealthy
     }
 
     fn may_have_hit_its_limit(&self) -> bool {
-        // The engine sometimes misses that the kernel killed a container which had only just started.
+        // Docker sometimes fails to report an out-of-memory kill of a container that had only just started.
         let is_ruled_out = self.was_out_of_memory.is_some() && self.uptime >= SETTLED;
         self.exit_code == Some(KILLED) && self.has_memory_limit && !is_ruled_out
     }

@@ -1,4 +1,6 @@
-//! Counts the lines of a running task as they arrive, so that a busy log needs no more memory than a quiet one.
+//! Counts the log lines of a running task as they arrive, so that a busy log needs no more memory than a quiet log.
+//!
+//! Pass each line to [`LogCounter::push`], then get the result from [`LogCounter::counts`] or [`LogCounter::quoted`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hasher as _};
@@ -13,18 +15,20 @@ use crate::swarm::postmortem::{Calls, LastWords, MOST_CALLS, Topic};
 use crate::time::Time;
 use crate::timeline::activity::{Activity, Answer, Event, LineKind, Route};
 
-/// The most words that decide the kind of a line.
+/// The maximum number of words that are compared to decide whether two log lines are of the same kind.
 const WORDS: usize = 16;
-/// The most events of one sort that are quoted: errors, warnings, failed requests and refused requests each have so many.
+/// The maximum number of examples that are quoted in each category: errors, warnings, failed requests and refused
+/// requests.
 const QUOTED: usize = 24;
-/// The most events of one sort whose newest record is held while a log is read.
+/// The maximum number of distinct events per category, such as errors or warnings, for which an example is kept while a
+/// log is read.
 const HELD: usize = 1000;
-/// The most bytes of a line in which the mask looks for secrets.
+/// The maximum number of bytes of a log line that are searched for secrets.
 const SEARCHED_BYTES: usize = 8000;
 
 #[derive(Default)]
 pub struct LogCounter {
-    /// Of standard output and of standard error, whose lines may arrive mixed.
+    /// One reader for standard output and one for standard error, because their lines may be interleaved.
     streams: [RecordReader; 2],
     tally: Tally,
     last_lines: VecDeque<String>,
@@ -33,11 +37,11 @@ pub struct LogCounter {
 #[derive(Default)]
 struct Tally {
     activity: Activity,
-    /// The newest record of each event that may be quoted.
+    /// The newest log record for each event, kept as an example to quote.
     newest: BTreeMap<Event, Record>,
-    /// The number of those events, by their sort.
+    /// The number of events that have asked for a place in `newest`, by category.
     held: BTreeMap<Event, usize>,
-    /// The addresses in all records of those events.
+    /// The IP addresses that appeared in any record of each event in `newest`.
     calls: BTreeMap<Event, Calls>,
 }
 
@@ -50,7 +54,8 @@ fn hash<'a>(words: impl Iterator<Item = &'a str>) -> u64 {
     hasher.finish()
 }
 
-/// Ids, numbers, times, paths and the values of fields differ between the lines of one kind.
+/// Hashes a log line so that repetitions of a message get the same kind. IDs, numbers, times, paths and field values
+/// are ignored.
 fn kind_of(text: &str) -> LineKind {
     let varies = |word: &str| {
         word.contains(|c: char| c.is_ascii_digit() || matches!(c, '=' | '@' | '/'))
@@ -68,7 +73,7 @@ fn answer_to(request: &Request) -> Answer {
 }
 
 impl Tally {
-    /// `line` is that of a request.
+    /// Counts a record, and keeps it as an example if it may be quoted. For a request, `line` is the raw log line.
     fn take(&mut self, at: Time, record: Record, line: &str) {
         let event = match &record {
             Record::Request(request) => {
@@ -83,7 +88,7 @@ impl Tally {
         let is_plain = matches!(event, Event::Other(_) | Event::Request(_, Answer::Served));
         if !is_plain && self.holds(event) {
             match &record {
-                // A proxy writes its server as a URL, and its visitor without one.
+                // A proxy logs the backend's address as a URL, and the visitor's address without a scheme.
                 Record::Request(request) if request.is_of_proxy && request.has_failed() => {
                     line.split("://")
                         .skip(1)
@@ -96,7 +101,8 @@ impl Tally {
         }
     }
 
-    /// Returns whether an event has a place in `newest`, and gives it one if its sort has room.
+    /// True if an example of the event may be kept in `newest`. A new event takes one of the limited places in its
+    /// category.
     fn holds(&mut self, event: Event) -> bool {
         if self.newest.contains_key(&event) {
             return true;
@@ -127,7 +133,7 @@ impl LogCounter {
         self.last_lines.push_back(kept);
     }
 
-    /// Counts the last records, and returns whether there are any to quote.
+    /// Counts the records that are still open. Returns true if there are any examples to quote.
     pub fn finish(&mut self) -> bool {
         for stream in &mut self.streams {
             stream.finish(|at, record| self.tally.take(at, record, ""));
@@ -135,13 +141,14 @@ impl LogCounter {
         !self.tally.newest.is_empty()
     }
 
-    /// Returns the counts without any words.
+    /// Returns the counts without quoting any log lines.
     pub fn counts(mut self) -> Activity {
         self.finish();
         self.tally.activity
     }
 
-    /// Returns the counts with their examples, for a task with these variables (`NAME=value`) and this command.
+    /// Returns the counts with example lines. The task's environment `variables` (`NAME=value`) and `command` are used
+    /// to mask secrets and to recognize hosts.
     pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
         self.finish();
         let Tally { mut activity, newest, mut calls, .. } = self.tally;
@@ -169,7 +176,7 @@ impl LogCounter {
 
 fn words_of(request: &Request, quoter: &Quoter<'_>) -> LastWords {
     let target = if request.target.is_empty() { "status" } else { &request.target };
-    // A proxy says so when its server does not answer.
+    // A proxy returns 502 or 504 when its backend does not answer.
     let topic = if matches!(request.status, 502 | 504) { Topic::Connection } else { Topic::NoError };
     LastWords::of(&quoter.masked(&format!("{target} {}", request.status)), topic)
 }

@@ -1,4 +1,4 @@
-//! From lines to verdicts: the rules of `timeline::activity`, by tables of logs.
+//! Table tests for the rules of `timeline::activity`, from raw log lines to verdicts.
 
 use std::ops::Range;
 
@@ -15,7 +15,8 @@ const FAILED_ORDER: &str = "POST /orders/2 500";
 const PAGE: &str = "GET /products 200";
 const HEALTH: &str = "GET /up 200";
 
-/// A line that comes every so many milliseconds, during these seconds. The deploy is at second 0.
+/// A repeated log line: its text, its interval in milliseconds, and the range of seconds in which it is logged. The
+/// deploy is at second 0.
 type Lines<'a> = (&'a str, usize, Range<i64>);
 
 fn at(second: i64) -> Time {
@@ -43,13 +44,14 @@ fn baseline(old: Option<Activity>, first_write: i64) -> Baseline {
     Baseline { deployed: at(0), first_write: at(first_write), log: old.map(Ok), ..Baseline::default() }
 }
 
-/// Returns the error that marks the service.
+/// Returns the error that would be reported as the service's recurring error.
 fn marking(new: &Activity, baseline: &Baseline) -> Option<LoggedError> {
     let errors = new.compared_errors(&[], baseline, new.end().unwrap());
     errors.into_iter().filter(|error| error.weight == Weight::Firm && error.goes_on()).min_by_key(ErrorOnset::of)
 }
 
-/// A name, what the old tasks logged, what the new ones have logged by which second, and when their error began.
+/// A test case: its name, the old tasks' log, the new tasks' log, the second at which the logs are read, and the
+/// expected onset of the error.
 type Story = (&'static str, Vec<Lines<'static>>, Vec<Lines<'static>>, i64, Option<ErrorOnset>);
 
 fn stories() -> Vec<Story> {
@@ -100,7 +102,8 @@ fn the_start_and_the_previous_revision_decide() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Where there are requests they decide, so a worker gets only health checks. An old error in a small share is no state.
+    /// Requests decide the verdict wherever there are any, so a worker gets only health checks as extra traffic. An old
+    /// error that affects a small share of the traffic does not count as a problem.
     #[test]
     fn traffic_replicas_and_harmless_lines_change_no_verdict(
         story in 0..stories().len(),
@@ -261,7 +264,8 @@ fn the_logs_of_real_programs_are_told_apart() {
         let found = ["healthy", "failing"].map(|label| {
             let log = std::fs::read_to_string(format!("{folder}/{program}.{label}.log")).unwrap();
             let (mut counter, mut end) = (LogCounter::default(), at(0));
-            // The recording's pace is lost. At this one, each log lasts for some seconds, and each error is written at once.
+            // The recording has no timing. At this pace, each log spans a few seconds, and the lines of each error are
+            // written at once.
             for line in log.lines() {
                 let is_trace =
                     line.starts_with([' ', '\t', '#', '/']) || line.contains("Traceback") || !line.contains(':');
