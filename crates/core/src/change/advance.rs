@@ -1,4 +1,4 @@
-//! The advance of a change: the share of its work that is done, and the tasks that run already.
+//! Measures how much of a change is done, for progress displays.
 
 use std::time::Duration;
 
@@ -6,24 +6,24 @@ use crate::change::{Progress, StepPhase, StepProgress};
 use crate::plan::{Direction, Plan, Step, StepState};
 use crate::time::Time;
 
-/// The share of a change that is complete, in thousandths.
+/// The `share` of a finished change. Shares are measured in thousandths.
 pub const WHOLE: u64 = 1000;
 
-/// The work of a change that is done, in several measures.
+/// How much of a change is done, as a share and as a number of tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ChangeAdvance {
     /// The share of the work that is done, in thousandths; each step counts the same.
     pub share: u64,
-    /// The number of replaced tasks that run.
+    /// The number of new tasks that are running.
     pub tasks: u64,
     /// The number of tasks that the change replaces or adds.
     pub all_tasks: u64,
-    /// The time that the step took which ended last.
+    /// How long the most recently finished step took.
     pub last: Option<Duration>,
 }
 
 impl ChangeAdvance {
-    /// Works out the advance from what was observed last. The new tasks of a step have to stay up for `settle`.
+    /// Measures the change from its latest observations. `settle` is how long the new tasks of a step must stay up.
     pub fn of(plan: &Plan, progress: &Progress, (now, settle): (Time, Duration)) -> Self {
         let steps = plan.steps.iter().zip(&progress.steps);
         let active = steps.filter(|(step, _)| step.action.is_active());
@@ -42,8 +42,9 @@ impl ChangeAdvance {
     }
 }
 
-/// Returns how many of a step's new tasks run, and how many it needs; 0 of 0 for a change that replaces none, and for a step
-/// that failed or is rolled back.
+/// Returns how many of a step's new tasks are running, and how many the step needs.
+///
+/// The result is `(0, 0)` if the step replaces no tasks, has failed, or is being rolled back.
 pub fn replaced_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
     let is_forward =
         step.direction == Direction::Forward && !matches!(step.state, StepState::Failed | StepState::Superseded);
@@ -55,22 +56,23 @@ pub fn replaced_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
         None => planned.effect.restarts + planned.effect.starts,
     };
     let running = step.tasks.iter().filter(|task| task.fresh && task.state == "running").count();
-    // Tasks that already ran the image stay, and are not replaced. Of a scaled service only the added tasks are new.
+    // Tasks that already ran the image keep running, so they do not count. When scaling, only the added tasks are
+    // marked as fresh.
     let stays = if planned.image().is_some() { planned.effect.stays } else { 0 };
     let running = u64::try_from(running).unwrap_or(0).saturating_sub(stays);
     let running = if step.state.is_open() { running } else { all };
     (running.min(all), all)
 }
 
-/// Returns the share of a step's work that is done: most of it is the replacement of its tasks.
+/// Returns how much of a step is done, in thousandths. Replacing the tasks accounts for most of the work.
 fn share(step: &StepProgress, (tasks, of): (u64, u64), (now, settle): (Time, Duration)) -> u64 {
     match (step.state, step.phases.last()) {
         (StepState::Untouched, _) => 0,
         _ if !step.state.is_open() => WHOLE,
-        // A canary is watched before the other tasks start.
+        // A canary also enters the settle phase, before the other tasks have started.
         (_, Some((StepPhase::Settle, from))) if tasks >= of => {
             let (took, all) = (now.since(*from).as_millis(), settle.as_millis().max(1));
-            // It is over once the engine confirms it, not before.
+            // Stay below 100 % until Docker confirms that the update is over.
             900 + u64::try_from(100 * took / all).unwrap_or(99).min(99)
         }
         (_, Some((StepPhase::Converge | StepPhase::Settle, _))) => 100 + 800 * tasks / of.max(1),

@@ -1,6 +1,6 @@
-//! What a change has done to one service: whether it is better off, worse off, or as it was.
+//! Describes whether a change broke a service, repaired it, or made no difference.
 //!
-//! `diagnosis::change_watch` finds that out. The texts quote logs, so they are shown but never stored.
+//! `diagnosis::change_watch` produces these values. The texts quote logs, so they are shown but never stored.
 
 use crate::text::Hint;
 use crate::text::command::Command;
@@ -8,35 +8,36 @@ use crate::text::command::Command;
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct ServiceEffect {
-    /// Set if the service worked before the change, and the change broke it.
+    /// How the change broke the service. `None` unless the service worked before and is harmed by the change.
     pub harm: Option<Harm>,
     /// The indexes of the steps that did the harm.
     pub culprits: Vec<usize>,
-    /// An error that came with the change. The change is blamed for it only if `harm` says so.
+    /// An error that first appeared with the change. The change is blamed for the error only if `harm` is set.
     pub new_error: Option<NewError>,
-    /// Set if the service was failing before the change.
+    /// Whether the change fixed the service. `None` unless the service was failing before the change.
     pub repair: Option<Repair>,
-    /// Set if the revision that a deploy replaced was failing too, so a rollback to it would not help.
+    /// True if the revision that the deploy replaced was failing too, so a rollback would not help.
     pub follows_errors: bool,
-    /// Set if the watch saw the errors of a service end, although the service kept its tasks.
+    /// True if the service stopped logging errors during the watch, although its tasks were not replaced.
     pub has_gone_quiet: bool,
-    /// Whatever else is wrong or unknown, such as a log that could not be read.
+    /// Other problems and gaps in the evidence, such as a log that could not be read.
     pub warnings: Vec<String>,
-    /// How many requests the new tasks have answered, if nothing else is said about those requests.
+    /// A sentence on how many requests the new tasks have answered. `None` if another message covers those requests.
     pub requests: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
 pub enum Harm {
-    /// Its tasks crash. The text says how.
+    /// The service's tasks crash. The text describes the crash.
     Crashes(String),
-    /// It keeps logging the `new_error`.
+    /// The service keeps logging the error in `ServiceEffect::new_error`.
     Errors,
-    /// It refuses requests that it used to serve. A version that still serves other paths may have dropped one on purpose.
+    /// The service refuses requests that it served before the change. If it still serves other paths (`serves_others`),
+    /// the new version may have dropped a path on purpose.
     Refusals { text: String, serves_others: bool },
 }
 
-/// How a line about a service is marked. The order is that in which the lines are printed.
+/// Whether a line about a service reports good, doubtful or bad news. Lines are printed in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NewsKind {
     Good,
@@ -45,7 +46,7 @@ pub enum NewsKind {
 }
 
 impl ServiceEffect {
-    /// True if the harm keeps the change from ending as a success.
+    /// True if the service is harmed so badly that the change cannot end as a success.
     pub fn is_broken(&self) -> bool {
         self.harm.as_ref().is_some_and(|harm| !matches!(harm, Harm::Refusals { serves_others: true, .. }))
     }
@@ -59,7 +60,7 @@ impl ServiceEffect {
         self.repair.as_ref().is_some_and(|repair| repair.end == RepairEnd::Failed)
     }
 
-    /// Says what to do about a new error, if undoing the deploy would not end it or would bring back another error.
+    /// Returns advice for when a rollback would not end a new error, or would bring back an older error.
     pub fn instead_of_undo(&self, service: &str) -> Option<Hint> {
         if let Some(job) = self.new_error.as_ref().and_then(|error| error.job.clone()) {
             return Some(Command::Logs(job) + " shows what the job did; a rollback does not undo it");
@@ -69,7 +70,8 @@ impl ServiceEffect {
         self.follows_errors.then_some(choose)
     }
 
-    /// Describes the harm, or else a new error for which the change is not blamed. The text continues the name of the service.
+    /// Describes the harm, or else a new error for which the change is not blamed. The text is printed after the
+    /// service's name.
     pub fn describe_harm(&self) -> Option<String> {
         match &self.harm {
             Some(Harm::Crashes(text) | Harm::Refusals { text, .. }) => Some(text.clone()),
@@ -77,7 +79,8 @@ impl ServiceEffect {
         }
     }
 
-    /// Says why the error that [`Self::describe_harm`] reports does not fail the change. `None` if there is no such error.
+    /// Explains why the error that [`Self::describe_harm`] reports does not fail the change. `None` if there is no such
+    /// error.
     pub fn why_tolerated(&self) -> Option<&'static str> {
         match &self.harm {
             Some(Harm::Refusals { serves_others: true, .. }) => Some("the service still answers on other paths"),
@@ -86,7 +89,7 @@ impl ServiceEffect {
         }
     }
 
-    /// Lists everything that there is to say. Each text continues the name of the service.
+    /// Returns all lines to show about the service. Each text is printed after the service's name.
     pub fn news(&self) -> Vec<(NewsKind, String)> {
         let harm_kind = if self.is_broken() { NewsKind::Bad } else { NewsKind::Doubtful };
         let mut news = Vec::from_iter(self.describe_harm().map(|text| (harm_kind, text)));
@@ -99,19 +102,19 @@ impl ServiceEffect {
     }
 }
 
-/// An error that the tasks of a service have kept logging since a change. Its text is masked.
+/// An error that a service's tasks have kept logging since a change. Secrets in the text are masked.
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct NewError {
     pub text: String,
     pub count: usize,
-    /// Set if the logs of the old tasks were read, and do not have this error.
+    /// True if the logs of the old tasks were read, and do not contain this error.
     pub is_compared: bool,
-    /// Set if the change has replaced the service's tasks.
+    /// True if the change replaced the service's tasks.
     pub is_of_new_tasks: bool,
-    /// The number of requests to the paths that fail, of which `count` did.
+    /// The total number of requests to the failing paths. `count` of these requests failed.
     pub requests: Option<usize>,
-    /// The job with which it began.
+    /// The name of the job after whose run the error first appeared.
     pub job: Option<String>,
 }
 
@@ -131,7 +134,7 @@ impl NewError {
     }
 }
 
-/// What became of the trouble that a service had before a change.
+/// Whether a change fixed a problem that the service had before the change.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct Repair {
@@ -144,6 +147,7 @@ pub struct Repair {
 pub enum RepairEnd {
     Helped,
     Failed,
-    /// Too few requests or too little time have passed, or what is left is too little to mark the service.
+    /// Too few requests or too little time have passed to tell, or the remaining errors are too few to flag the
+    /// service.
     Unknown,
 }

@@ -1,4 +1,4 @@
-//! The events of a change.
+//! The events that the executor emits while it applies a change.
 
 use std::cmp::Ordering;
 
@@ -11,12 +11,12 @@ use crate::swarm::{TaskState, has_started};
 use crate::text::hint::Hint;
 use crate::time::Time;
 
-/// One event of a change. The first is [`ChangeEventKind::Begun`]; [`ChangeEventKind::Ended`] reports the outcome, [`ChangeEventKind::Lost`]
-/// the loss of the claim.
+/// Something that happened during a change. The first event is [`ChangeEventKind::Begun`]. [`ChangeEventKind::Ended`]
+/// reports the outcome, and [`ChangeEventKind::Lost`] reports that this process no longer owns the change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeEvent {
-    /// The number of events before this one in the log of this run; [`ChangeEventKind::Tasks`] events are not logged
-    /// and not counted.
+    /// The event's position in the log of this run, from 0. [`ChangeEventKind::Tasks`] events are neither logged nor
+    /// counted.
     pub index: u64,
     /// The time by the executor's clock; for display only.
     pub at: Time,
@@ -28,25 +28,23 @@ pub struct ChangeEvent {
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum StepPhase {
-    /// A repeated look-up of the image. It is skipped for an image that ran in the service before, and for
-    /// a step that is being put back.
+    /// Looks up the image again. Skipped for a rollback, and for an image that has run in the service before.
     Verify,
-    /// A comparison of the service and its nodes with the plan.
+    /// Checks that the service and its nodes still match the plan.
     #[strum(serialize = "recheck")]
     Check,
-    /// The POST of the edited spec.
+    /// Posts the edited spec to Docker.
     Update,
-    /// The replacement of the service's tasks.
+    /// Waits for Docker to replace the service's tasks.
     Converge,
-    /// The settle time: the same tasks have to stay up.
+    /// Checks that the same tasks stay up for the settle time.
     Settle,
 }
 
 impl StepPhase {
-    /// All phases, in order of execution.
     pub const ALL: [Self; 5] = [Self::Verify, Self::Check, Self::Update, Self::Converge, Self::Settle];
 
-    /// Returns the operator's word for the phase.
+    /// Returns the name that users see, such as `starting` for `Converge`.
     pub fn label(self) -> &'static str {
         match self {
             Self::Converge => "starting",
@@ -55,44 +53,47 @@ impl StepPhase {
         }
     }
 
-    /// Returns the operator's word for the phase of this step: one that takes replicas away starts nothing.
+    /// Returns the name that users see for this phase of `step`. A step that removes replicas is `stopping` rather than
+    /// `starting`.
     pub fn label_in(self, step: Option<&Step>, direction: Direction) -> &'static str {
         let fewer = if direction == Direction::Forward { Ordering::Less } else { Ordering::Greater };
         let stops = step.and_then(Step::replicas).is_some_and(|replicas| replicas.to.cmp(&replicas.from) == fewer);
         if self == Self::Converge && stops { "stopping" } else { self.label() }
     }
 
-    /// Returns the phase's word in JSON.
+    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
 
-/// A task as the change screen shows it.
+/// A task, reduced to what the change screen shows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskLine {
-    /// The engine's id of the task.
     pub id: String,
-    /// The name of its service, where the step does not say it: for a step that changes a node.
+    /// The name of the task's service. Set only for a step that changes a node, because other steps name the service
+    /// themselves.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub service: String,
     /// The number of the replica; `None` for a task of a global service.
     pub slot: Option<u64>,
     /// The node's host name; empty if the task has no node, or an unknown one.
     pub node: String,
-    /// Docker's word for the task's state.
+    /// The task's state as Docker reports it, such as `running`.
     pub state: String,
-    /// The engine's error text; empty if there is none.
+    /// Docker's error message for the task; empty if there is none.
     pub error: String,
-    /// The time at which the task entered its state; `None` once it was told to stop.
+    /// When the task entered its state; `None` once the task has been told to stop.
     pub since: Option<Time>,
-    /// Set when the task runs the image that the step goes to.
+    /// True if the task runs the step's target image.
     pub fresh: bool,
 }
 
 impl TaskLine {
-    /// Returns the new task whose log may explain a failed step: one that does not become healthy, else the newest that runs.
-    /// `None` if a new task has ended with an error, because the diagnosis reads that one.
+    /// Picks the live new task whose log may explain a failed step: a task that has not become healthy, or else the
+    /// newest running task.
+    ///
+    /// Returns `None` if a new task has ended with an error, because the diagnosis reads that task's log.
     pub fn surviving(tasks: &[Self]) -> Option<&Self> {
         let mut new = tasks.iter().filter(|task| task.fresh);
         if new.clone().any(|task| task.is_over() && !task.error.is_empty()) {
@@ -107,18 +108,17 @@ impl TaskLine {
         self.is_over() && !self.error.is_empty() && has_started(&self.state.clone().into(), &self.error)
     }
 
-    /// Returns whether the task has ended.
     pub fn is_over(&self) -> bool {
         TaskState::from(self.state.clone()).is_over()
     }
 
-    /// Returns the word for its state: Docker's, except for a task that was told to stop.
+    /// Returns Docker's name for the task's state, or `stopping` for a running task that has been told to stop.
     pub fn word(&self) -> &str {
         if self.since.is_none() && self.state == TaskState::Running.as_str() { "stopping" } else { &self.state }
     }
 }
 
-/// The kinds of events. `unit` is the step's index in the plan.
+/// What happened in a [`ChangeEvent`]. In every variant, `unit` is the step's index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "what")]
 pub enum ChangeEventKind {
@@ -130,32 +130,32 @@ pub enum ChangeEventKind {
         by: String,
         /// The current state of each step, in the plan's order.
         units: Vec<StepState>,
-        /// The POST in doubt as `unit:index:direction`, if an unfinished change was taken over with one.
+        /// After a takeover, the update that the previous owner announced but may not have completed, as
+        /// `unit:index:direction`.
         post: Option<String>,
     },
-    /// A step changed its state.
     Unit {
         unit: usize,
         state: StepState,
     },
-    /// A step's POST is made at this version index. The ticket has it, so the event is not kept.
+    /// A step is about to post its update at this version index. The ticket stores the index, so the event is not
+    /// logged.
     Announced {
         unit: usize,
         index: u64,
     },
-    /// A step entered a phase.
     Phase {
         unit: usize,
         phase: StepPhase,
         direction: Direction,
     },
-    /// An observation of the current step's tasks; it replaces the previous one.
+    /// The latest observation of a step's tasks, which replaces the previous observation.
     Tasks {
         unit: usize,
-        /// The service's tasks: those that should run first, then newest first; limited to what the screen
-        /// shows.
+        /// As many of the service's tasks as the screen shows. Tasks that should be running come first, then the
+        /// newest.
         tasks: Vec<TaskLine>,
-        /// The engine's update state and message as `state: message`; empty if the engine reports none.
+        /// Docker's update status as `state: message`; empty if Docker reports none.
         update: String,
         #[serde(skip)]
         wait: Option<Wait>,
@@ -165,104 +165,106 @@ pub enum ChangeEventKind {
         why: String,
         hint: Hint,
     },
-    /// The end of the log of a new task that still ran when its step failed; it is not kept.
+    /// The last log lines of a new task that was still running when its step failed. The event is not logged.
     Quoted {
         unit: usize,
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
-    /// What the watch at the end of the change waits for; empty once that is over. It is not kept.
+    /// Describes what the final watch of the change is waiting for; `text` is empty once the wait is over. The event is
+    /// not logged.
     Awaits {
         text: String,
     },
-    /// What the change has done to a service; it is not kept.
+    /// Reports how the change has affected a service. The event is not logged.
     Watched {
         service: String,
         #[serde(skip)]
         effect: Box<ServiceEffect>,
     },
-    /// Something about a step that its state does not say. The ticket has it, so the event is not kept.
+    /// A step got a [`StepMark`]. The ticket stores the marks, so the event is not logged.
     Marked {
         unit: usize,
         mark: StepMark,
     },
-    /// The engine keeps starting the job of a step that is about to be done; it is not kept.
+    /// Docker keeps restarting the job of a step that is about to be marked as done. The event is not logged.
     Repeats {
         unit: usize,
     },
-    /// A note about a step that does not stop it.
+    /// A remark for the operator, which does not stop the step.
     Noted {
         unit: usize,
         text: Hint,
     },
-    /// A line in the log of the control plane's task; like [`Self::Tasks`], it is not kept.
+    /// A line from the log of a pgEdge control plane task. The event is not kept in the change's log.
     Logged {
         unit: usize,
         text: String,
     },
-    /// The hold of a step began, or is released.
+    /// A step's update was held after its canary, or the hold is being released.
     Hold {
         unit: usize,
         state: super::HoldState,
     },
-    /// The new tasks of a held step beside the old ones; it has log lines, and is not kept.
+    /// Compares the canary tasks of a held step with the old tasks. The comparison contains log lines, so the event is
+    /// not logged.
     Compared {
         unit: usize,
         comparison: crate::swarm::Comparison,
     },
-    /// The tasks of a step replace tasks that crashed, and are watched for this long.
+    /// A step replaces tasks that were crashing, so the new tasks are watched for the duration `watch`.
     Repairs {
         unit: usize,
         watch: std::time::Duration,
-        /// Why that will not prove them.
+        /// Why the watch is too short to prove that the crashes have stopped.
         doubt: Option<String>,
     },
-    /// What was checked of a step that is about to be done.
+    /// Describes the checks that a step passed, just before the step is marked as done.
     Checked {
         unit: usize,
         text: String,
     },
-    /// A problem that delays the change: a step takes too long, or the swarm takes no writes.
+    /// A problem delays the change: a step takes too long, or the swarm accepts no writes.
     Trouble {
-        /// The problem, for display; empty once it is over.
+        /// The problem, for display; empty once the problem is over.
         text: String,
     },
-    /// A step has to be taken before the one that was next, because roles have moved.
+    /// This step must run ahead of the planned order, because the roles in a database cluster have changed.
     Preferred {
         unit: usize,
     },
-    /// The reason for the stop or the detachment that follows.
+    /// Gives the reason why the change is about to stop or detach.
     Halted {
         open: OpenQuestion,
     },
     Asked {
         question: Question,
     },
-    /// The end of the open question, because the stuck step progresses again or is no longer watched.
+    /// The open question is withdrawn, because the stuck step is making progress again or is no longer watched.
     Withdrawn,
-    /// An order of the operator, or of the executor if no operator can be asked.
+    /// The operator sent a command, or the executor chose a command because no operator can be asked.
     Ordered {
         order: OperatorCommand,
     },
-    /// The claim is lost to another tool; from here on the change is only watched.
+    /// This process lost its claim on the change to another tool, and only watches from here on.
     Lost {
         why: String,
     },
-    /// What works after the change was stored as a release.
+    /// The working specs after the change were stored as the release with this number.
     Kept {
         release: u64,
     },
-    /// The end of the change.
     Ended {
-        /// The outcome, a terminal state.
+        /// The outcome, which is always a terminal state.
         state: ChangeState,
-        /// The summary line that the ticket keeps.
+        /// The summary line that is stored in the ticket.
         text: String,
     },
 }
 
 impl ChangeEventKind {
-    /// Returns whether the change's log keeps it. Observations are too many, and the ticket has the rest.
+    /// True if the event is written to the change's log. Observations are too numerous to log, and the ticket already
+    /// stores the other omitted events.
     pub fn is_kept(&self) -> bool {
         !matches!(
             self,

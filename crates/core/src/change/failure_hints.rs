@@ -1,6 +1,6 @@
-//! Remediations for a task that stays pending, and for one that failed.
+//! Advice for a task that stays pending or has failed, chosen by the task's error message.
 //!
-//! The matched texts are those of swarmkit's scheduler (`manager/scheduler/filter.go`).
+//! The matched texts come from swarmkit's scheduler (`manager/scheduler/filter.go`).
 
 use crate::swarm::reason::{Reason, exit_code};
 use crate::text::command::Command;
@@ -26,7 +26,7 @@ pub(super) fn for_pending(error: &str, service: &str) -> Option<Hint> {
 
 pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
 
-/// `error` is a task's error, with or without its state before it.
+/// Returns advice for a failed task. `error` is the task's error message, with or without a prefix such as `failed: `.
 pub fn for_failure(error: &str, service: &str) -> Hint {
     let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
     let advice = match Reason::of(error) {

@@ -1,4 +1,4 @@
-//! How a plan is carried out: what a failure leads to, and how long the change waits.
+//! The policy for applying a plan: what happens after a failure, and how long the change waits.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::swarm::{GroupKey, GroupKind};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
-    /// Rolls back every touched step.
+    /// Rolls back every step that has begun.
     RollBackAll,
     /// Rolls back the failed step, then asks.
     RollBackUnit,
@@ -18,12 +18,12 @@ pub enum OnFailure {
 }
 
 impl OnFailure {
-    /// Returns the default. Records that name no other rely on it.
+    /// Returns the default for this kind of group. Stored records that name no policy rely on these defaults.
     pub fn of(group: &GroupKey) -> Self {
         match group.kind {
             GroupKind::Database => Self::RollBackUnit,
             GroupKind::Stack | GroupKind::Service => Self::RollBackAll,
-            // What a drain moved does not come back with the availability: only a person can decide.
+            // Reactivating a node does not bring back the tasks that a drain moved, so only a person can decide.
             GroupKind::Nodes => Self::Stop,
         }
     }
@@ -32,13 +32,14 @@ impl OnFailure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExecutionPolicy {
     pub on_failure: OnFailure,
-    /// Set to pause after each step.
+    /// True to pause after each step.
     pub step: bool,
-    /// Set when an operator can be asked. Otherwise the change ends, or detaches after a pause, instead of asking.
+    /// True if an operator can answer questions. Otherwise the change ends where it would ask, or detaches where it
+    /// would pause.
     pub asks: bool,
 }
 
-/// What an operator chose instead of the defaults. The journal keeps it for whoever continues the change.
+/// The operator's overrides of the default policy. The journal stores them for whoever continues the change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PolicyChoice {
@@ -60,14 +61,14 @@ impl PolicyChoice {
         }
     }
 
-    /// Returns whether a program that ignores it would roll back other steps. One that only waits for other times may go on.
+    /// True if a pinnace version that ignores these overrides would roll back different steps. Different timeouts alone
+    /// do not keep such a version from continuing the change.
     pub(crate) fn is_binding(self, group: &GroupKey) -> bool {
         self.on_failure.is_some_and(|chosen| chosen != OnFailure::of(group))
     }
 }
 
-/// Returns how a change of a group is carried out unless the operator says otherwise; `asks` is set if somebody can answer
-/// questions.
+/// Returns the policy that applies unless the operator overrides it. `asks` is true if somebody can answer questions.
 pub fn default_policy(group: &GroupKey, asks: bool) -> ExecutionPolicy {
     ExecutionPolicy { on_failure: OnFailure::of(group), step: false, asks }
 }

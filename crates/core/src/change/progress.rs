@@ -1,4 +1,4 @@
-//! The progress of a change: the fold of its events.
+//! Accumulates the events of a change into its current [`Progress`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,105 +13,108 @@ use crate::swarm::{TaskState, has_started};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
 
-/// The number of lines of a task's log that a step keeps.
+/// How many log lines of a control plane task are kept for each step.
 const LOG_LINES: usize = 5;
 
 /// The state, phases and last observation of one step.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StepProgress {
-    /// The step's state, as stored in the ticket.
     pub state: StepState,
-    /// The phases it entered, each with its start time; those of the newest direction only.
+    /// The phases that the step has entered, each with its start time. The list starts over when the step changes
+    /// direction.
     pub phases: Vec<(StepPhase, Time)>,
-    /// The version index of its newest POST in this run: an observation with a higher one was made after that update.
+    /// The version index at which this run last posted an update for the step. An observation with a higher index was
+    /// made after that update.
     pub posted_at: Option<u64>,
-    /// Set if it failed before it changed anything. Its state is then that of a rollback.
+    /// True if the step failed before it changed anything. Its `state` is then `RolledBack`.
     pub is_refused: bool,
-    /// The direction of the newest phase.
+    /// Whether the step's latest phase went forward or rolled back.
     pub direction: Direction,
-    /// The time at which the newest direction ended; `None` while it is in progress.
+    /// When the step's latest update or rollback ended; `None` while it is in progress.
     pub ended: Option<Time>,
     /// The tasks as last observed.
     pub tasks: Vec<TaskLine>,
     /// Whether a new task has started; `None` if no tasks were observed, as after a takeover.
     pub has_started: Option<bool>,
-    /// The engine's update state and message as last observed.
+    /// Docker's update state and message, as last observed.
     pub update: String,
     pub wait: Option<Wait>,
-    /// The cause of the failure and its remediation.
+    /// Why the step failed, and what the operator can do.
     pub failure: Option<Problem>,
-    /// The end of the log of a new task that still ran at the failure.
+    /// The last log lines of a new task that was still running when the step failed.
     pub output: Vec<OutputLine>,
-    /// Set if the engine keeps starting its job.
+    /// True if Docker keeps restarting the step's job.
     pub repeats: bool,
-    /// Further notes for display, without duplicates.
+    /// Remarks for the operator, without duplicates.
     pub notes: Vec<Hint>,
-    /// Those of the `notes` that came after the step had failed, such as the proof that its rollback works.
+    /// The subset of `notes` that was added after the step failed, such as the proof that the rollback works.
     pub notes_after_failure: Vec<Hint>,
-    /// The last lines in the log of the control plane's task.
+    /// The last lines from the log of the pgEdge control plane's task.
     pub log: Vec<String>,
     pub hold: HoldState,
-    /// The last comparison in its hold.
+    /// The latest comparison of the canary tasks with the old tasks.
     pub comparison: Option<crate::swarm::Comparison>,
-    /// What was checked before it was done.
+    /// Describes the checks that the step passed before it was marked as done.
     pub checked: Option<String>,
-    /// For how long its tasks are watched, if they replace tasks that crashed.
+    /// How long the new tasks are watched. Set only if they replace tasks that were crashing.
     pub watch: Option<Duration>,
-    /// Why it is too early to tell whether that has helped.
+    /// Why it is too early to tell whether the step has stopped the earlier crashes.
     pub doubt: Option<String>,
-    /// Set if it was done, and is watched again.
+    /// True if the step was done, but has been reopened and is being watched again.
     pub has_relapsed: bool,
-    /// The names of the services that the watch at the end blames it for.
+    /// The names of the services that this step broke, according to the final watch of the change.
     pub(crate) harmed: BTreeSet<String>,
     pub marks: BTreeSet<StepMark>,
-    /// The directions in which one of its new tasks was seen to crash.
+    /// The directions (update, rollback) in which a new task of this step was seen to crash.
     pub(crate) crashed_in: Vec<Direction>,
-    /// Since when all of its new tasks are up, and have passed their checks.
+    /// Since when all of the step's new tasks have been up and passing their checks.
     pub(crate) up_since: Option<Time>,
 }
 
 impl StepProgress {
-    /// True if the step goes, or has gone, forward again because its rollback failed.
+    /// True if the step is being, or has been, applied again because its rollback failed.
     pub fn has_returned(&self) -> bool {
         self.marks.contains(&StepMark::Returned)
     }
 
-    /// True if the new tasks of a step are up, and nothing has failed.
+    /// True if the step's new tasks are up, nothing has failed, and the step is not held after a canary.
     pub fn is_serving(&self) -> bool {
         let is_up = self.state == StepState::Done || (self.state == StepState::Updating && self.up_since.is_some());
         is_up && self.failure.is_none() && !self.hold.stands()
     }
 
-    /// True if the new version failed, and so did the old one after it.
+    /// True if the new version failed, and the old version also failed after the rollback.
     pub(crate) fn has_failed_both_ways(&self) -> bool {
         self.state == StepState::Failed && self.marks.contains(&StepMark::RollbackFailed)
     }
 
-    /// Returns whether its watch is over, and was too short to prove anything.
+    /// True if the step is done, but its tasks were not watched long enough to prove that earlier crashes have stopped.
     pub fn is_too_early(&self) -> bool {
         self.state == StepState::Done && self.doubt.is_some()
     }
 
-    /// True if the step deserves no tick even when it is done: it broke a service, or only stands because its rollback failed.
+    /// True if the step must not be shown as a success even when it is done: it broke a service, or is only in place
+    /// because its rollback failed.
     pub fn is_no_success(&self) -> bool {
         !self.harmed.is_empty() || self.has_returned()
     }
 
-    /// Returns whether its first new task was last seen before its health check had passed.
+    /// True if, as last observed, a new task is starting and no new task has passed its health check yet.
     pub(super) fn is_starting(&self) -> bool {
         let has = |state: TaskState| self.tasks.iter().any(|task| task.fresh && task.state == state.as_str());
         self.state == StepState::Updating && has(TaskState::Starting) && !has(TaskState::Running)
     }
 
-    /// Returns whether it would get this state without having changed anything: a real way back passes through `RollingBack`.
+    /// True if moving to `state` means that the step failed without changing anything. A real rollback passes through
+    /// `RollingBack` first.
     pub fn is_refused_by(&self, state: StepState) -> bool {
         state == StepState::RolledBack
             && self.failure.is_some()
             && matches!(self.state, StepState::Untouched | StepState::Updating)
     }
 
-    /// Returns the phases of the newest direction, each with its start and duration; `None` for the one in
-    /// progress.
+    /// Returns the phases of the latest update or rollback, each with its start and duration. The phase in progress has
+    /// no duration.
     pub fn steps(&self) -> Vec<(StepPhase, Time, Option<Duration>)> {
         let after = |at: usize| self.phases.get(at + 1).map(|(_, at)| *at).or(self.ended);
         let step =
@@ -120,67 +123,67 @@ impl StepProgress {
     }
 }
 
-/// The progress of a change: the fold of its events, shared by the screens, the CLI commands and the
-/// executor.
+/// The current state of a change, accumulated from its events. The console, the CLI commands and the executor all read
+/// this type.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// One entry per step, in the plan's order.
     pub steps: Vec<StepProgress>,
-    /// The change's number within its group; 0 before the claim.
+    /// The change's number within its group; 0 until the change is claimed.
     pub seq: u64,
     /// The operator who applies the change.
     pub by: String,
-    /// The time of the first event; `None` before it.
+    /// When the first event happened; `None` if the change has not begun.
     pub begun: Option<Time>,
-    /// The open question.
+    /// The question that is waiting for the operator's answer.
     pub asking: Option<Question>,
     /// The question that was open when the change was detached.
     left_open: Option<Question>,
-    /// Why the change has halted by itself, until an order answers that.
+    /// Why the change halted on its own. Cleared when an operator's command answers the question.
     pub halt: Option<OpenQuestion>,
     pub answered: BTreeSet<Concern>,
-    /// The step that has to be taken before all others.
+    /// The index of a step that must run before all others.
     pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.
     pub trouble: String,
-    /// What the watch at its end waits for; empty if nothing.
+    /// Describes what the final watch of the change is waiting for; empty if it is not waiting.
     pub awaited: String,
-    /// What that watch has found, by the names of the services.
+    /// How the change has affected each watched service, by service name.
     pub effects: BTreeMap<String, ServiceEffect>,
-    /// The reason why the claim is lost; `None` while it is held.
+    /// Why this process lost its claim on the change; `None` while it still owns the change.
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
     pub ended: Option<(ChangeState, String)>,
-    /// The number of the release that it has stored.
+    /// The number of the release that was stored after the change.
     pub release: Option<u64>,
-    /// Set when the operator ordered the rollback of all steps.
+    /// True if the operator asked to roll back all steps.
     pub ordered_back: bool,
-    /// Set once all touched steps are to be rolled back.
+    /// True once all steps that have begun are to be rolled back.
     pub going_back: bool,
-    /// Steps whose failure, or whose lack of progress, the operator decided to pass over.
+    /// The indexes of failed or stuck steps that the operator chose to continue past.
     pub passed: BTreeSet<usize>,
-    /// The stuck step that the operator gave up: it is about to be marked as failed.
+    /// The index of a stuck step that the operator gave up on, and that is about to be marked as failed.
     given_up: Option<usize>,
-    /// Steps whose rollback failed.
+    /// The indexes of the steps whose rollback failed.
     pub not_back: BTreeSet<usize>,
-    /// The order that is not carried out yet.
+    /// An operator's command that has not been carried out yet.
     pub order: Option<OperatorCommand>,
-    /// Set when a step was completed since the last question; for step mode.
+    /// True if a step has completed since the last question. Step mode pauses when this is set.
     pub stepped: bool,
 }
 
 impl Progress {
-    /// Returns the progress of a change with this many steps that has not begun.
+    /// Creates the progress of a change that has `units` steps and has not begun.
     pub fn new(units: usize) -> Self {
         Self { steps: vec![StepProgress::default(); units], ..Self::default() }
     }
 
-    /// Returns when the last of the servers came up.
+    /// Returns when the last of the plan's long-running services came up.
     pub(crate) fn all_up_since(&self, plan: &Plan) -> Option<Time> {
         plan.active().filter(|(_, step)| step.settles()).filter_map(|(at, _)| self.steps[at].up_since).max()
     }
 
-    /// Returns the question that the ticket has to show.
+    /// Returns the question to store in the ticket, so that other operators can see what the change is waiting for.
     pub fn open_question(&self, plan: &Plan) -> Option<OpenQuestion> {
         match self.asking.as_ref().or(self.left_open.as_ref()) {
             None | Some(Question::Stopped) if self.halt.is_some() => self.halt.clone(),
@@ -201,33 +204,34 @@ impl Progress {
         self.steps.get(step).map_or(HoldState::None, |step| step.hold)
     }
 
-    /// Returns whether a rollback would undo more than the canary.
+    /// True if a step other than the held one may have its new spec, so a rollback would undo more than the canary.
     pub fn carries_beside_hold(&self) -> bool {
         (0..self.steps.len()).any(|at| self.carries(at) && self.held() != Some(at))
     }
 
-    /// Returns the step that is on its way forward, and whose hold is not released.
+    /// Returns the index of the step whose update is held after its canary.
     pub fn held(&self) -> Option<usize> {
         self.steps.iter().position(|step| step.hold.stands() && step.state == StepState::Updating)
     }
 
-    /// True if no step may go forward any more. A step whose rollback has failed is the exception.
+    /// True if the change is rolling back, so that no step may go forward. False while a step is being applied again
+    /// after a failed rollback.
     pub fn stops_going_forward(&self) -> bool {
         let is_returning =
             |step: &StepProgress| step.has_returned() && step.direction == Direction::Forward && step.ended.is_none();
         self.going_back && !self.steps.iter().any(is_returning)
     }
 
-    /// Returns whether a step has, or may have, the new spec.
+    /// True if the step's service or node has, or may have, the new spec.
     pub fn carries(&self, step: usize) -> bool {
         matches!(self.state(step), StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack)
     }
 
-    /// Returns whether a deploy has not fixed a service that was failing before it.
+    /// True if the step at `at` failed for a service that was already failing before the deploy.
     pub(super) fn fails_as_before(&self, plan: &Plan, at: usize) -> bool {
         let has_failed =
             matches!(self.state(at), StepState::Failed | StepState::RolledBack) && !self.steps[at].is_refused;
-        // A canary that stayed would keep its hold for ever.
+        // A failed canary must be rolled back, or the service would stay held for ever.
         let is_held = self.hold(at).stands() && self.state(at) == StepState::Failed;
         plan.steps[at].expects.was_failing && has_failed && !is_held
     }
@@ -236,16 +240,17 @@ impl Progress {
         self.state(step) == StepState::Done
     }
 
-    /// Returns whether all is posted and up, no gate has anything left to decide, and only time has to pass.
+    /// True if only waiting remains: every update is posted, the new tasks are up, and no gate has anything left to
+    /// decide.
     pub fn is_only_watched(&self, plan: &Plan) -> bool {
         let is_watched = |(at, planned): (usize, &Step)| {
             let Some(step) = self.steps.get(at).filter(|step| step.state == StepState::Updating) else { return false };
             let settles = step.wait.is_none() && matches!(step.phases.last(), Some((StepPhase::Settle, _)));
-            // A probe has its last word after the monitor period, and is a wait until it has passed.
+            // A probe gives its final verdict after the monitor period, and sets `wait` until it has passed.
             let has_passed = |gate: &PlannedGate| match gate {
                 PlannedGate::Pull(_) => true,
                 PlannedGate::Probe(_) => settles,
-                // At the moment of its release, only the canary has settled.
+                // When the hold is released, only the canary has settled so far.
                 PlannedGate::Canary(_) => {
                     settles && step.hold.is_released() && step.tasks.iter().all(|task| task.fresh || task.is_over())
                 }
@@ -261,7 +266,8 @@ impl Progress {
         is_calm && (open.peek().is_some() || !self.awaited.is_empty()) && open.all(is_watched)
     }
 
-    /// Returns whether a step that is not done has gone too far for an automatic rollback.
+    /// True if an unfinished or failed step has gone too far for an automatic rollback, for example because a newer
+    /// database version has started on the data.
     pub(super) fn is_past_return(&self, plan: &Plan, at: usize) -> bool {
         let Some(step) = self.steps.get(at) else { return false };
         if !matches!(step.state, StepState::Updating | StepState::Failed) || step.direction == Direction::Back {
@@ -269,13 +275,13 @@ impl Progress {
         }
         match plan.steps.get(at).and_then(|step| step.image()?.no_way_back) {
             Some(NoWayBack::Data) => step.has_started != Some(false),
-            // A canary that stayed would keep its hold for ever.
+            // A failed canary must be rolled back, or the service would stay held for ever.
             Some(NoWayBack::TagMoved) => !step.hold.stands(),
             None => false,
         }
     }
 
-    /// Returns whether a step has failed, and an automatic rollback has yet to take it.
+    /// True if the step has failed and its automatic rollback is still outstanding.
     pub fn is_due_back(&self, plan: &Plan, at: usize) -> bool {
         matches!(self.state(at), StepState::Failed | StepState::RollingBack)
             && !self.not_back.contains(&at)
@@ -283,7 +289,8 @@ impl Progress {
             && !self.is_past_return(plan, at)
     }
 
-    /// Returns the steps whose newer server has run on data that the image before may not read.
+    /// Returns the steps whose new version has run on the service's data, which the previous image may no longer be
+    /// able to read.
     pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
         let done = plan.image_updates().filter(|placed| {
             placed.image.changes_data && (self.is_done(placed.at) || self.is_past_return(plan, placed.at))
@@ -291,9 +298,9 @@ impl Progress {
         done.map(|placed| placed.step).collect()
     }
 
-    /// Returns whether a step that has the new spec can return to one that was not failing.
+    /// True if at least one step with the new spec can be rolled back to a spec that was not failing.
     pub(crate) fn has_way_back(&self, plan: &Plan) -> bool {
-        // A failed rollback has restored the old spec.
+        // A failed rollback has already restored the old spec.
         let is_back = |step: &StepProgress| step.state == StepState::Failed && step.direction == Direction::Back;
         let mut steps = self.steps.iter().enumerate();
         let has_none = |at: usize| {
@@ -326,7 +333,7 @@ impl Progress {
                     self.passed.remove(unit);
                 }
                 self.asking = Some(question.clone());
-                // An order to stop after the current step stays in force when that step is stuck.
+                // A request to stop after the current step stays in force when that step is stuck.
                 let stops = self.order == Some(OperatorCommand::Stop) && matches!(question, Question::Stuck { .. });
                 self.order = stops.then_some(OperatorCommand::Stop);
                 self.stepped = false;
@@ -369,8 +376,8 @@ impl Progress {
         }
     }
 
-    /// Returns when the change began, if it has disturbed anything besides one step: the crashes of that step's old tasks may then be
-    /// its own doing.
+    /// Returns when the change began, if a step other than `own` has disturbed a service. The change itself may then
+    /// have caused the crashes of the old tasks of step `own`.
     pub fn disturbing_since(&self, plan: &Plan, own: usize) -> Option<Time> {
         let mut others = plan.active().filter(|(at, step)| *at != own && step.disturbs());
         self.begun.filter(|_| others.any(|(at, _)| self.state(at) != StepState::Untouched))
@@ -381,12 +388,12 @@ impl Progress {
         self.effects.iter().find(|(_, effect)| effect.is_broken()).map(|(name, effect)| (name.as_str(), effect))
     }
 
-    /// Returns the first service whose trouble the change was meant to end, and has not.
+    /// Returns the first service that the change was meant to repair, and that still fails.
     pub fn unrepaired_service(&self) -> Option<&str> {
         self.effects.iter().find(|(_, effect)| effect.is_unrepaired()).map(|(name, _)| name.as_str())
     }
 
-    /// Returns whether a step is done whose tasks may still crash as the earlier ones did.
+    /// True if a finished step was not watched long enough to prove that earlier crashes have stopped.
     pub fn is_too_early(&self) -> bool {
         self.steps.iter().any(StepProgress::is_too_early)
     }
@@ -404,11 +411,12 @@ impl Progress {
                     step.ended = Some(event.at);
                     self.stepped |= *state == StepState::Done;
                 }
-                // What the operator passed over was an earlier failure, unless it is this one.
+                // The operator's earlier decision to continue does not cover a new failure, unless they gave up on this
+                // very step.
                 if *state == StepState::Failed && was == StepState::Updating && self.given_up.take() != Some(at) {
                     self.passed.remove(&at);
                 }
-                // A step that goes forward again has its way back again.
+                // A step that is applied again can be rolled back again.
                 if *state == StepState::Updating {
                     self.not_back.remove(&at);
                 }

@@ -1,4 +1,4 @@
-//! The questions that a change asks, and the orders that answer them.
+//! The questions that a change asks the operator, and the commands that answer them.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,20 +10,20 @@ use crate::text::sanitize::clean;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Question {
-    /// A failed step: how to proceed with the other steps?
+    /// A step has failed, and the operator must decide about the other steps.
     Failed { unit: usize },
-    /// A step whose service another tool changed in the meantime.
+    /// Another tool changed a step's service in the meantime.
     #[serde(rename = "overtaken")]
     Superseded { unit: usize },
-    /// Steps whose rollback failed.
+    /// The rollback of at least one step has failed.
     #[serde(rename = "not-back")]
     RollbackFailed,
-    /// A change that the operator stopped, or took over without an order.
+    /// The operator stopped the change, or took it over without saying how to proceed.
     Stopped,
-    /// The pause of step mode: one step is done, others remain.
+    /// In step mode, one step is done and others remain.
     #[serde(rename = "next")]
     StepPause,
-    /// A step whose first tasks are new, while the others wait. It is still watched.
+    /// A step's canary tasks are updated, and its other tasks wait for the operator. The step is still watched.
     Held { unit: usize },
     /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
     /// the step progresses.
@@ -31,7 +31,7 @@ pub enum Question {
 }
 
 impl Question {
-    /// An older program recognizes a hold by this end of its stored question.
+    /// Older pinnace versions recognize a held change by this suffix of the stored question.
     pub(crate) const STORED_HOLD: &str = " is held: release the rest, or take the canary back";
 
     pub fn worded(&self, plan: &Plan) -> OpenQuestion {
@@ -43,7 +43,7 @@ impl Question {
         OpenQuestion::new(self.clone(), None, &text)
     }
 
-    /// `name` names the step of an index.
+    /// Returns the question's text. `name` maps a step's index to the name to show.
     pub fn describe(&self, name: impl Fn(&usize) -> String) -> String {
         match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
@@ -56,51 +56,52 @@ impl Question {
         }
     }
 
-    /// Returns the orders that answer the question.
+    /// Returns the commands that the operator may answer with.
     pub fn choices(&self) -> &'static [OperatorCommand] {
         match self {
             Self::RollbackFailed => &[OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
-            // The write that restores the update policy would release the rest.
+            // No `KeepAsIs`: ending the change restores the update policy, which would update the remaining tasks.
             Self::Held { .. } => &[OperatorCommand::Continue, OperatorCommand::RollBack],
             _ => &[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
         }
     }
 }
 
-/// What a change halts for, or notes before a step. An operator who continues has accepted it, and is not asked about it again.
+/// A risk that makes a change halt, or warn before a step. An operator who continues has accepted the risk, and is not
+/// asked again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Concern {
-    /// An unfinished change that touches the same tasks.
+    /// Another unfinished change touches the same tasks.
     OtherChange(ChangeId),
     /// A host that no longer runs tasks.
     AbsentHost(String),
-    /// The step of this index stops a member although Patroni cannot be asked.
+    /// The step with this index stops a cluster member although Patroni cannot be queried.
     WithoutPatroni(usize),
-    /// The step of this index starts a member although the last primary does not lead.
+    /// The step with this index starts a cluster member although the last primary is not the leader.
     WithoutLeader(usize),
-    /// The step of this index restarts a member while its cluster is broken.
+    /// The step with this index restarts a member of a broken cluster.
     BrokenCluster(usize),
-    /// A primary whose server was seen to crash, until it is rolled back.
+    /// This primary's database server was seen to crash. The concern lasts until the service is rolled back.
     FailingPrimary(ServiceId),
     /// A replica that replays its WAL later than it receives it.
     DelayedReplica(ServiceId),
-    /// A task of the control plane that could not be cancelled.
+    /// A task of pgEdge's control plane could not be cancelled.
     OpenTask(String),
 }
 
-/// A question as the ticket shows it to other operators.
+/// An unanswered question as the ticket stores it, so that other operators can see it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenQuestion {
     pub question: Question,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concern: Option<Concern>,
-    /// For display only.
+    /// The wording of the question, for display only.
     pub text: String,
 }
 
 impl OpenQuestion {
-    /// The most bytes that are kept of the beginning of a text, and of its end.
+    /// A long text is shortened to this many bytes from its beginning, plus this many from its end.
     const KEPT: usize = 400;
 
     pub fn new(question: Question, concern: Option<Concern>, text: &str) -> Self {
@@ -115,7 +116,7 @@ impl OpenQuestion {
     }
 }
 
-/// An operator's order to a running change. No order cancels a POST that was started.
+/// An operator's command to a running change. No command cancels a POST that has already started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OperatorCommand {
@@ -129,20 +130,21 @@ pub enum OperatorCommand {
     /// Ends the change and leaves every service as it is now.
     #[serde(rename = "leave")]
     KeepAsIs,
-    /// Releases the change unfinished, so that any manager can resume it.
+    /// Gives up ownership of the unfinished change, so that any manager can resume it.
     Detach,
-    /// Ends a change that is only being watched, as done. It is in no event, which an older program could not read.
+    /// Skips the remaining watch time, and ends the change as done. Never written to an event, because older pinnace
+    /// versions could not read this value.
     EndWatch,
 }
 
 impl OperatorCommand {
-    /// Returns whether the order to an unfinished change brings back what ran before. The rollback of a rollback does not: it
-    /// brings back what the operator wanted to get rid of.
+    /// True if sending this command to an unfinished change restores what ran before. Rolling back a rollback does not
+    /// count, because that restores what the operator wanted to get rid of.
     pub(crate) fn returns_to_what_ran(self, plan: &Plan) -> bool {
         self == Self::RollBack && !plan.is_rollback()
     }
 
-    /// Returns the order's word, which tickets and JSON store too.
+    /// Returns the command's name for display. Tickets and JSON output use the same name.
     pub fn label(self) -> &'static str {
         match self {
             Self::Continue => "continue",
@@ -155,13 +157,13 @@ impl OperatorCommand {
     }
 }
 
-/// An order with its origin.
+/// A command to a running change, and what triggered the command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SentCommand {
     pub command: OperatorCommand,
-    /// The cause, such as `SIGTERM`, if no operator gave the order.
+    /// The cause, such as `SIGTERM`, if the command did not come from an operator.
     pub signal: Option<&'static str>,
-    /// Set if nobody will answer a question after this order: the change is then detached instead.
+    /// True if nobody will answer questions after this command. The change then detaches instead of asking.
     pub is_last: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The immutable part of a change in the journal.
+//! The immutable part of a change in the journal: its id, plan and policy.
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -11,11 +11,11 @@ const POLICY: &str = "policy";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRecord {
-    /// The format version, that of the plan.
+    /// The format version, which equals the plan's.
     pub v: u32,
     pub change: ChangeId,
     pub plan: Plan,
-    /// Keys that this version may not understand, as they are stored. The policy is among them.
+    /// Keys that this version may not understand, kept exactly as stored. The policy is one of these keys.
     #[serde(flatten)]
     pub extra: UnknownKeys,
 }
@@ -32,12 +32,12 @@ impl ChangeRecord {
         Self { v: plan.v, change, plan, extra }
     }
 
-    /// Returns the policy of its execution; `None` if only a newer pinnace knows a part of it.
+    /// Returns the operator's policy overrides; `None` if they include a setting that only a newer pinnace knows.
     pub fn policy(&self) -> Option<PolicyChoice> {
         self.extra.get(POLICY).map_or(Some(PolicyChoice::default()), |stored| PolicyChoice::deserialize(stored).ok())
     }
 
-    /// Returns the size of its JSON as the journal stores it, in bytes.
+    /// Returns the size in bytes of the record's JSON, as the journal stores it.
     pub fn size(&self) -> usize {
         serde_json::to_vec(self).map_or(usize::MAX, |data| data.len())
     }

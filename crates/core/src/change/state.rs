@@ -1,4 +1,4 @@
-//! The states of a change, and the marks and holds of its steps.
+//! The states that a ticket stores: of the whole change, of what was seen of each step, and of canary holds.
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
@@ -8,32 +8,31 @@ use strum::{EnumString, IntoStaticStr};
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum ChangeState {
-    /// An owner holds the change.
+    /// A process owns the change and is applying it.
     #[default]
     Running,
-    /// Released unfinished; any manager may resume the change.
+    /// The change is unfinished and has no owner. Any manager may resume it.
     Detached,
     /// Every step is at its target.
     Done,
     /// A step failed, and no step has the new spec.
     Failed,
-    /// Rolled back on an operator's order.
+    /// The operator had the change rolled back.
     #[serde(rename = "undone")]
     #[strum(serialize = "undone")]
     RolledBackByUser,
-    /// Partial: the change ended, and steps have the new spec that should not have it, or not all steps
-    /// have it.
+    /// The change ended with only some steps applied, or with steps still applied that should have been rolled back.
     #[serde(rename = "left")]
     #[strum(serialize = "left")]
     Partial,
-    /// Abandoned: the change was closed before it began.
+    /// The change was closed before it began.
     #[serde(rename = "void")]
     #[strum(serialize = "void")]
     Abandoned,
 }
 
 impl ChangeState {
-    /// Returns the state's word for screens and JSON. Stored tickets have other words for three states.
+    /// Returns the name for screens and JSON output. For three states, tickets store a different name.
     pub fn label(self) -> &'static str {
         match self {
             Self::RolledBackByUser => "rolled-back",
@@ -48,27 +47,28 @@ impl ChangeState {
         self.into()
     }
 
-    /// Returns the state of a name; `None` if the name is unknown.
+    /// Parses a state's name as a ticket stores it; `None` if the name is unknown.
     pub fn from_word(word: &str) -> Option<Self> {
         word.parse().ok()
     }
 
-    /// Returns whether the state is terminal. A terminal ticket is never written again.
+    /// True if the change has ended. The ticket of an ended change is never written again.
     pub fn is_terminal(self) -> bool {
         !matches!(self, Self::Running | Self::Detached)
     }
 }
 
-/// What was seen of the two versions of a step. The ticket keeps the marks, for a takeover and for the history.
+/// An observation about the old or new version of a step's service. The ticket stores the marks for takeovers and for
+/// the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StepMark {
-    /// The step failed by itself, and was not only rolled back along with another one.
+    /// The step itself failed, as opposed to being rolled back because another step failed.
     Culprit,
     /// The tasks of the new version stayed up until the step was rolled back.
     StayedUp,
     /// The old version was restored, and its tasks failed.
     RollbackFailed,
-    /// The step was taken again after that.
+    /// The new version was applied again after the rollback had failed.
     Returned,
 }
 
@@ -76,18 +76,19 @@ impl StepMark {
     pub const ALL: [Self; 4] = [Self::Culprit, Self::StayedUp, Self::RollbackFailed, Self::Returned];
 }
 
-/// Where a step with a canary stands.
+/// Whether a step's update is held after its canary. A hold is an update policy with a very long delay, which keeps
+/// Docker from updating the remaining tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum HoldState {
     #[default]
     None,
-    /// The hold is in the spec.
+    /// The service's spec contains the hold, so the remaining tasks wait.
     Standing,
-    /// An operator has ordered its release; the ticket does not say so yet.
+    /// An operator has asked to release the hold, but the ticket does not record the release yet.
     Ordered,
     Released,
-    /// It was released although the probe decided nothing, so that is not asked again.
+    /// The hold was released although the probe was inconclusive, so the probe is not run again.
     Overruled,
 }
 

@@ -1,4 +1,4 @@
-//! Why a step is not done yet. A step makes progress whenever this value changes.
+//! Describes why a step is not done yet. A step counts as making progress whenever its [`Wait`] changes.
 
 use std::fmt;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::text::hint::Hint;
 use crate::text::name_list::{join_names, plural};
 use crate::time::{age, span};
 
-/// The most services that a wait names.
+/// The maximum number of services to name in a message about a wait.
 pub(crate) const NAMED: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub enum Wait {
         up: u64,
         wanted: u64,
     },
-    /// The engine's error for a task that has not started.
+    /// A task has not started. The text is Docker's error for the task.
     Scheduler(String),
     NoNodeTakesTasks,
     OldTaskKept {
@@ -48,11 +48,11 @@ pub enum Wait {
     JobRuns {
         host: String,
     },
-    /// For a job of which the engine has made more tasks than were asked for.
+    /// Docker has started a job more often than requested, and may start it again.
     FurtherRun,
-    /// For a task that outlives those that crashed.
+    /// Tasks have crashed, and the step waits for a replacement that stays up longer.
     Recovery,
-    /// For a service in this state to work.
+    /// The service is in this state, and the step waits for it to become healthy.
     Health(HealthState),
     EndsNotChosen,
     Ending {
@@ -81,7 +81,7 @@ pub enum Wait {
     Gate(GateWait),
 }
 
-/// Where the next task of a rollout stands.
+/// What the next task of a rollout is doing or waiting for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NextTask {
     AfterDelay(Duration),
@@ -91,11 +91,12 @@ pub enum NextTask {
     In { state: TaskState, host: String },
 }
 
-/// Where the successor of a task stands that left a drained node.
+/// The state of the task that replaces a task on a drained node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Successor {
     NotCreated,
-    /// It has no host: each try may fail on another node, and that is no progress.
+    /// The replacement tasks keep failing. The host is left out, because failing on a different node each time must not
+    /// count as progress.
     Fails {
         state: TaskState,
         error: String,
@@ -113,12 +114,12 @@ pub enum Successor {
 #[display("{host}, which does not respond ({})", state.as_ref().map_or("gone", NodeState::as_str))]
 pub struct SilentNode {
     pub host: String,
-    /// `None` if it left the swarm.
+    /// The node's state; `None` if the node has left the swarm.
     pub state: Option<NodeState>,
 }
 
 impl Wait {
-    /// Returns whether waiting is unlikely to help.
+    /// True if waiting longer is unlikely to help.
     pub fn is_stuck(&self) -> bool {
         match self {
             Self::Tasks {
@@ -134,7 +135,7 @@ impl Wait {
         }
     }
 
-    /// Returns what helps if the wait does not end.
+    /// Returns advice for the operator in case the wait does not end.
     pub fn hint(&self, service: &str) -> Hint {
         const OTHERWISE: &str = "check the service's tasks, and the Docker daemon's log on the node";
         let advice = match self {
@@ -172,7 +173,8 @@ impl Wait {
         advice.into()
     }
 
-    /// Words it for a place where nothing else says that the step waits.
+    /// Describes the wait with a `waiting:` prefix where needed, for places that do not already show that the step is
+    /// waiting.
     pub fn standalone(&self) -> String {
         match self {
             Self::Ending { .. } | Self::Gate(GateWait::OldServer { .. }) => self.to_string(),

@@ -1,4 +1,4 @@
-//! A deploy or a hotfix in one line.
+//! One-line summaries and titles for deploys and hotfixes.
 
 use crate::plan::{PartChange, Plan, Stage, Step};
 use crate::text::{clean, join_names};
@@ -12,17 +12,19 @@ impl Plan {
         self.deploy.as_ref()?.release
     }
 
-    /// A release counts as a file.
+    /// True if the plan deploys a stack file or restores a release, rather than applying a hotfix.
     pub fn deploys_file(&self) -> bool {
         self.deploy.is_some() && !self.is_hotfix()
     }
 
-    /// Returns whether the swarm differs from the proposal, as far as it can be read: a login cannot.
+    /// True if the swarm differs from the proposal. Registry credentials do not count, because they cannot be read
+    /// back.
     pub fn has_difference(&self) -> bool {
         self.steps.iter().any(|step| step.changes_service() || step.stage() == Stage::Resources)
     }
 
-    /// Returns `deploy stack.yml: api, worker` or `set memory of api`; `None` for any other plan.
+    /// Returns a line such as `deploy stack.yml: api, worker` or `set memory of api`; `None` unless the plan is a
+    /// deploy or a hotfix.
     pub(crate) fn deploy_summary(&self) -> Option<String> {
         let files = join_names(&self.deploy.as_ref()?.files, 2);
         let mut steps: Vec<&Step> = self.steps.iter().filter(|step| step.changes_service()).collect();
@@ -38,7 +40,8 @@ impl Plan {
         }))
     }
 
-    /// Returns `Deploy stack.yml to shop: 2 changed, 1 new, 5 unchanged`; `None` for any other plan.
+    /// Returns a title such as `Deploy stack.yml to shop: 2 changed, 1 new, 5 unchanged`; `None` unless the plan is a
+    /// deploy or a hotfix.
     pub(crate) fn deploy_title(&self) -> Option<String> {
         let source = self.deploy.as_ref()?;
         if self.is_hotfix() {

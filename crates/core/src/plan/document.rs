@@ -1,4 +1,7 @@
-//! What a reader is shown of a plan. Verbs and the console only lay it out, and the brief view is a selection from the full one.
+//! Decides what users are shown of a plan. The CLI commands and the console only lay out the resulting
+//! [`PlanDocument`].
+//!
+//! The brief view is a selection from the full view, and keeps every risk. Start at [`Plan::document`].
 
 use super::{ChangeRow, ForecastLine, ImageStep, NodeAction, Plan, Rank, Step, StepAction, StepKind, StepNote, Values};
 use crate::finding::{Code, Finding, Severity};
@@ -8,12 +11,13 @@ use crate::swarm::{GroupKind, IMAGE, Naming};
 use crate::text::{clean, grouped_as_met, join_names, plural};
 use crate::timeline::Workload;
 
-/// The most infos in the brief view.
+/// The maximum number of informational notes in the brief view.
 const BRIEF_INFOS: usize = 6;
-/// The most services that the brief view names before a note.
+/// The maximum number of services that the brief view names in front of a note.
 const NAMED: usize = 4;
 
-/// As infos, these describe the service or the checks, and not what the plan would do.
+/// Findings that, at the severity info, describe the service or the checks rather than what the plan would do. The
+/// brief view omits them.
 const BACKGROUND: [Code; 16] = [
     Code::BaseOutdated,
     Code::DangerousPolicy,
@@ -35,36 +39,37 @@ const BACKGROUND: [Code; 16] = [
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Detail {
-    /// What bears on the decision.
+    /// Only what matters for deciding whether to apply the plan.
     Brief,
     Full,
 }
 
 pub struct PlanDocument<'a> {
-    /// What is done before the first step, a line each.
+    /// The preparations before the first step, such as pulling images, one per line.
     pub opening: Vec<String>,
     pub steps: Vec<StepEntry<'a>>,
     pub findings: Vec<&'a Finding>,
-    /// The risks and infos of all steps, each once, the risks first.
+    /// The notes of all steps that rank as risk or info, without duplicates. Risks come first.
     pub notes: Vec<PlanNote>,
 }
 
 pub struct StepEntry<'a> {
     pub step: &'a Step,
-    /// Its gates, and a request that the step before does not share, a line each.
+    /// Lines to show before the step: its gates, and its control plane request unless the previous step shares that
+    /// request.
     pub prelude: Vec<String>,
-    /// `None` if it creates or removes something.
+    /// The step's main change; `None` if the step creates or removes something.
     pub difference: Option<Difference>,
-    /// What else a deploy or a hotfix changes.
+    /// The fields that a deploy or a hotfix changes besides the image.
     pub changes: Vec<ChangeRow>,
     pub forecast: Vec<ForecastLine>,
 }
 
-/// What a step changes first of all: an image, a number of replicas, or the setting of a node.
+/// The main thing that a step changes: an image, a number of replicas, or a node's setting.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Difference {
     pub word: &'static str,
-    /// The name that two images share; else empty.
+    /// The image name that `from` and `to` share; empty if they share none.
     pub name: String,
     pub from: String,
     pub to: String,
@@ -74,7 +79,7 @@ pub struct Difference {
 pub struct PlanNote {
     pub rank: Rank,
     pub impact: Option<Impact>,
-    /// With the names of its services, if the plan has several.
+    /// The note, prefixed with the names of its services if the plan has several steps.
     pub text: String,
 }
 
@@ -130,8 +135,10 @@ impl Plan {
         notes
     }
 
-    /// Returns the findings that bear on the decision, with at most one on how to make it last. If nothing would be done, all may
-    /// explain why.
+    /// Returns the findings that matter for deciding whether to apply the plan. At most one info warns that the change
+    /// will be overwritten.
+    ///
+    /// If the plan does nothing, all findings are returned, because any of them may explain why.
     pub fn decisive_findings(&self) -> impl Iterator<Item = &Finding> {
         let is_idle = self.steps.iter().all(|step| step.action == StepAction::None);
         let mut is_lasting_told = false;
@@ -146,7 +153,8 @@ impl Plan {
         })
     }
 
-    /// Returns the subject of a finding. Except in the full view, services are named as their steps are, without their nodes.
+    /// Returns the subject to print in front of a finding. The brief view names services the way their steps do,
+    /// without their nodes.
     pub fn subject_of(&self, finding: &Finding, detail: Detail, naming: Naming) -> String {
         let step_of = |name: &String| self.steps.iter().find(|step| step.name == *name && step.node().is_none());
         let steps: Vec<&Step> = finding.services.iter().map(step_of).collect::<Option<_>>().unwrap_or_default();
@@ -165,7 +173,8 @@ impl Plan {
         }
     }
 
-    /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.
+    /// True if a finding can be printed without its subject, because it is about the plan's only service or its whole
+    /// group.
     pub fn implies_subject(&self, finding: &Finding) -> bool {
         let is_only_step = matches!(&self.steps[..], [step] if step.node().is_none() && finding.services == std::slice::from_ref(&step.name));
         is_only_step || finding.subject == self.group.to_string()
@@ -196,12 +205,12 @@ impl Step {
 }
 
 impl ImageStep {
-    /// Returns the images in the shortest form in which they differ.
+    /// Returns the old and new image in the shortest form that shows how they differ.
     fn difference(&self) -> Difference {
         let (from, to) = (self.from.image.as_str(), self.to.image.as_str());
         let (name, (from, to)) = match (ImageRef::parse(from), ImageRef::parse(to)) {
             (Ok(old), Ok(new)) if old.same_repository(&new) => {
-                // Without a tag, the short form has the name.
+                // The short form of an image without a tag already contains the name.
                 let name = if old.tag.is_some() && new.tag.is_some() { new.name() } else { "" };
                 let ends = match self.versions.as_ref().and_then(|versions| versions.ends()) {
                     Some((old, new)) => (format!("{} ({old})", short(from)), format!("{} ({new})", short(to))),

@@ -1,4 +1,5 @@
-//! Edits of a spec, and the difference between the current and the target values of a spec's editable fields.
+//! Represents edits of a spec, and computes the edits between the current and the target values of a service's editable
+//! fields.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -26,7 +27,7 @@ pub struct SpecEdit {
     pub kept: bool,
 }
 
-/// Deserializes a present `null` as a value, so that it differs from an absent key.
+/// Deserializes an explicit `null` as `Some`, so that it differs from an absent key.
 fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
     Value::deserialize(deserializer).map(Some)
 }
@@ -36,7 +37,7 @@ impl SpecEdit {
         Self { path: path.to_owned(), before, after, kept: false }
     }
 
-    /// Returns what the edit changes, in one word for people who do not know the spec by heart.
+    /// Names the edited field in one plain word, such as `image` or `replicas`.
     pub fn label(&self) -> &'static str {
         match self.path.as_str() {
             IMAGE => "image",
@@ -69,8 +70,8 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
     edits
 }
 
-/// Returns the edit of the platforms. If the target has no parent for them either, the parent is removed
-/// unless it contains anything else.
+/// Returns the edit of the placement platforms. If the target has no `Placement` object, the edit removes that whole
+/// object, unless it contains other keys.
 fn platforms(now: &SpecField, target: &SpecField) -> Option<SpecEdit> {
     let whole = now.path == PLATFORMS;
     let edit = |path: &str, before, after| Some(SpecEdit::new(path, before, after));

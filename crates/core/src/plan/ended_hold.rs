@@ -1,17 +1,17 @@
-//! A held change that stands in the way of a plan, and that the plan therefore ends.
+//! Lets a plan end an earlier change that is held after its canary, and that would otherwise block the plan.
 
 use serde::{Deserialize, Serialize};
 
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::clean;
 
-/// A held change that a plan ends before its first step.
+/// An earlier change that is held after its canary, and that the plan ends before its first step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedHold {
     pub change: ChangeId,
-    /// The name of its service.
+    /// The name of the held service.
     pub service: String,
-    /// Set if the hold is still in the spec; otherwise another tool has replaced it.
+    /// True if the hold is still in the service's spec; false if another tool has overwritten it.
     pub stands: bool,
 }
 

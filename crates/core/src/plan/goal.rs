@@ -1,4 +1,4 @@
-//! The goals of a plan, with their scope and targets.
+//! The requests from which the planner makes plans.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,79 +18,76 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Goal {
-    /// An edit of the group's pin document.
+    /// Replaces the group's pin document, and updates the services to match.
     Pins {
         group: GroupKey,
         /// The edited document, in TOML.
         text: String,
-        /// The pins that the operator named, to set or to clear them. The services of those that are set get these images, also
-        /// if the pins are as before and another tool changed the services.
+        /// The pins that the operator explicitly set or cleared. A pin that is set here is applied even if its value is
+        /// unchanged, which corrects services that another tool has changed.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },
-    /// One update of a refresh: an edit of the pins that are in force when it is planned.
+    /// One update of a refresh. The update becomes an edit of whichever pins are in force when it is planned.
     Refresh {
         group: GroupKey,
-        /// By the names of the services.
+        /// The new image of each service, by service name.
         images: BTreeMap<String, String>,
-        /// The same for all updates of one refresh.
+        /// When the refresh began. All updates of one refresh have the same value.
         #[serde(skip)]
         began: Option<Time>,
     },
-    /// A rollback of services to what they ran before.
+    /// Rolls services back to what they ran before.
     Back {
         group: GroupKey,
-        /// The services to roll back.
         scope: Scope,
         /// The chosen target; `None` for what ran immediately before.
         to: Option<RollbackChoice>,
     },
-    /// A restart of the tasks of services.
+    /// Restarts the tasks of services.
     Redeploy {
         group: GroupKey,
-        /// The services whose tasks restart.
         scope: Scope,
         /// The image that the new tasks get.
         by: RedeployImage,
-        /// Set if it is meant to spread the tasks over the nodes.
+        /// True if the restart is meant to spread the tasks across the nodes.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         spreads: bool,
     },
-    /// The rest of an update that Docker has paused.
+    /// Finishes an update that Docker has paused.
     Finish { group: GroupKey, service: String },
-    /// A resolution of drift: the services return to their pins, or their images become the pins.
+    /// Resolves drift, which is a difference between the pins and the running images. Either the services return to
+    /// their pins, or their images become the pins.
     Drift {
         group: GroupKey,
-        /// The services whose drift is resolved.
         scope: Scope,
         how: DriftResolution,
     },
-    /// The pins in force and what runs, written into the spec that a database's control plane keeps.
+    /// Writes the current pins and running images into the database spec that pgEdge's control plane keeps.
     Permanent { group: GroupKey },
-    /// A stack file or a hotfix. It cannot be saved, because its values are in one process only.
+    /// Applies a stack file, a release or a hotfix. This goal cannot be saved, because only one process has its values
+    /// in memory.
     #[serde(skip)]
     Deploy { group: GroupKey, proposal: Arc<Proposal> },
-    /// Other numbers of replicas.
+    /// Changes the number of replicas of services.
     Scale {
         group: GroupKey,
-        /// The wanted numbers, by the names of the services.
+        /// The wanted number of replicas, by service name.
         replicas: BTreeMap<String, ReplicaTarget>,
     },
-    /// Another availability or role of nodes.
+    /// Changes the availability or role of nodes, or removes them.
     Nodes {
-        /// The group of all changes of nodes, [`GroupKey::nodes`].
+        /// Always [`GroupKey::nodes`], the group to which all changes of nodes belong.
         group: GroupKey,
         /// The ids of the nodes, in the order in which they are changed.
         nodes: Vec<NodeId>,
-        /// The action on each of them.
         action: NodeAction,
     },
-    /// Other labels of a node.
+    /// Sets or removes labels of a node.
     Labels { group: GroupKey, node: NodeId, labels: NodeLabels },
 }
 
 impl Goal {
-    /// Makes the goal of an action on nodes, by their ids.
     pub fn nodes(nodes: Vec<NodeId>, action: NodeAction) -> Self {
         Self::Nodes { group: GroupKey::nodes(), nodes, action }
     }
@@ -120,17 +117,16 @@ impl Goal {
     }
 }
 
-/// The chosen target of a rollback.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RollbackChoice {
     /// The state before the change with this id.
     Change(ChangeId),
-    /// The state before these updates of one refresh, each of which changed other services.
+    /// The state before these changes, which belong to one refresh and each updated different services.
     Refresh(Vec<ChangeId>),
     /// An image of a service's history, or a tag of its repository, given as reference, tag or digest.
     Image(String),
-    /// A revision of which the engine has a copy, by its id.
+    /// The revision with this id, of which Docker must still have a copy.
     Revision(String),
 }
 
@@ -138,36 +134,40 @@ pub enum RollbackChoice {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RedeployImage {
-    /// The digest that the tasks run; for a bare tag, the digest that it names now.
+    /// The digest that the tasks already run. If the service has only a tag, the digest that the tag currently points
+    /// to.
     #[default]
     Same,
-    /// The digest that the tag names now.
+    /// The digest that the service's tag currently points to.
     Tag,
 }
 
-/// The wanted number of replicas of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplicaTarget {
-    /// This number; 0 stops the service.
+    /// An absolute number of replicas; 0 stops the service.
     Count(u64),
     /// The number that the service had before it was stopped, from the journal.
     Start,
 }
 
 impl ReplicaTarget {
-    /// Parses what an operator typed for a service that has `now` replicas: `5`, `+1`, `-1` or `start`. A difference becomes a
-    /// number here, so that a plan which is made again, or applied twice, does not add it twice.
+    /// Parses `5`, `+1`, `-1` or `start` for a service that has `now` replicas.
+    ///
+    /// A relative value becomes an absolute number here, so that planning again or applying twice does not add it
+    /// twice.
     ///
     /// # Errors
-    /// A sentence for the operator, if the text is none of these or the number would be below 0.
+    ///
+    /// Returns a message for the operator if the text has none of these forms, or if the result would be below 0.
     pub fn read(text: &str, now: u64) -> Result<Self, String> {
         let text = text.trim();
         if text == "start" {
             return Ok(Self::Start);
         }
         let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-        // `parse` would take a second plus sign. The engine takes more than 32 bits, and no swarm could run them.
+        // `parse` would accept a second plus sign. Docker accepts more than 32 bits, but no swarm could run that many
+        // tasks.
         let number = if digits.starts_with('+') { None } else { digits.parse::<u32>().ok() };
         let number = u64::from(number.ok_or_else(|| format!("`{}` is not a number of replicas", clean(text)))?);
         Ok(Self::Count(match text.chars().next() {
@@ -183,14 +183,14 @@ impl ReplicaTarget {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DriftResolution {
-    /// A rollback of the services to their pins.
+    /// Returns the services to their pinned images.
     Back,
-    /// An update of the pins to what runs; no service is touched.
+    /// Pins the images that are running, without touching any service.
     Accept,
 }
 
 impl PlanOptions {
-    /// Returns the options with which the console opens a plan.
+    /// Returns the default options when the console plans this goal.
     pub fn offered_for(goal: &Goal) -> Self {
         let last_deploy = matches!(goal, Goal::Back { to: None, .. });
         Self {

@@ -1,11 +1,13 @@
-//! An edit of one variable, limit or constraint of a service, as an operator types it. No error repeats what may be a variable's value.
+//! Parses a hotfix: an edit of one environment variable, limit or constraint of a service, as an operator types it.
+//!
+//! Error messages never repeat text that may be the value of an environment variable.
 
 use crate::text::redacted::Redacted;
 use crate::text::{clean, size};
 
-/// The longest `NAME=VALUE` that Linux hands to a program, in bytes.
+/// The longest `NAME=VALUE` that Linux passes to a program, in bytes.
 const LONGEST: usize = 128 * 1024 - 1;
-/// The least memory with which the engine starts a container. The swarm itself accepts less.
+/// The smallest memory limit with which Docker starts a container, in bytes. Swarm itself accepts smaller limits.
 const LEAST_MEMORY: u64 = 6 << 20;
 const LONGEST_CONSTRAINT: usize = 1024;
 const CPU: u64 = 1_000_000_000;
@@ -17,18 +19,19 @@ pub enum Hotfix {
         value: Redacted,
     },
     RemoveVariable(String),
-    /// In bytes; 0 removes the limit.
+    /// Sets the memory limit, in bytes; 0 removes the limit.
     LimitMemory(u64),
-    /// In billionths of a CPU; 0 removes the limit.
+    /// Sets the CPU limit, in billionths of a CPU; 0 removes the limit.
     LimitCpu(u64),
-    /// It replaces a constraint that demands another value for the same key.
+    /// Adds a placement constraint, replacing any constraint that requires a different value for the same key.
     AddConstraint(String),
     RemoveConstraint(String),
-    /// The operator's login replaces the one that the service has.
+    /// Replaces the service's registry credentials with the operator's.
     SendLogin,
 }
 
-/// What hotfixes can edit in a service: the names of its variables, and its limits in their units.
+/// The current values in a service that hotfixes can edit. Environment variables are listed by name only, memory is in
+/// bytes, and CPU in billionths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HotfixTargets {
     pub variables: Vec<String>,
@@ -38,7 +41,7 @@ pub struct HotfixTargets {
 }
 
 impl Hotfix {
-    /// Reads `NAME=VALUE`.
+    /// Parses an environment variable written as `NAME=VALUE`.
     pub fn variable(text: &str) -> Result<Self, String> {
         let (name, value) = text.split_once('=').ok_or("write an environment variable as NAME=VALUE")?;
         if name.is_empty() || name.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
@@ -50,7 +53,7 @@ impl Hotfix {
         Ok(Self::SetVariable { name: name.to_owned(), value: Redacted::new(value) })
     }
 
-    /// Reads a size as Docker does: `512M`, `512MB` and `512MiB` are the same.
+    /// Parses a memory limit as Docker does: `512M`, `512MB` and `512MiB` are the same.
     pub fn memory(text: &str) -> Result<Self, String> {
         let lower = text.trim().to_ascii_lowercase();
         let short = lower.strip_suffix("ib").or(lower.strip_suffix('b')).unwrap_or(&lower);
@@ -65,7 +68,7 @@ impl Hotfix {
         }
     }
 
-    /// Reads `KEY==VALUE` or `KEY!=VALUE`, and returns it without the blanks around its parts.
+    /// Validates `KEY==VALUE` or `KEY!=VALUE`, and returns the constraint without spaces around its key and value.
     pub fn constraint(text: &str) -> Result<String, String> {
         if text.len() > LONGEST_CONSTRAINT || text.contains(char::is_control) {
             return Err(format!("a constraint must be one line of at most {LONGEST_CONSTRAINT} bytes"));
@@ -82,13 +85,13 @@ impl Hotfix {
         Err(format!("`{}` is not a constraint such as node.hostname==worker-1 or node.role!=manager", clean(text)))
     }
 
-    /// Applies it to the constraints of a service.
+    /// Adds or removes this hotfix's constraint. Other kinds of hotfix leave `constraints` unchanged.
     pub fn edit_constraints(&self, constraints: &mut Vec<String>) {
         let plain = |text: &str| Self::constraint(text).unwrap_or_else(|_| text.to_owned());
         match self {
             Self::RemoveConstraint(rule) => constraints.retain(|own| plain(own) != plain(rule)),
             Self::AddConstraint(rule) if constraints.iter().all(|own| plain(own) != *rule) => {
-                // An address can be in several networks.
+                // A node's address can be in several subnets, so several `node.ip` constraints can hold at once.
                 if let Some((key, _)) = rule.split_once("==")
                     && key != "node.ip"
                 {
@@ -100,10 +103,10 @@ impl Hotfix {
         }
     }
 
-    /// Reads a number of CPUs.
+    /// Parses a CPU limit such as `0.5`, from 0.01 to 1024 CPUs, or 0 for no limit.
     pub fn cpu(text: &str) -> Result<Self, String> {
         let number = text.trim();
-        // A gigabyte has as many bytes as a CPU has shares.
+        // Reuse the size parser: a gigabyte has a billion bytes, just as a CPU has a billion shares.
         let shares = size::read(&format!("0{number}gb"))
             .filter(|_| number.contains(|character: char| character.is_ascii_digit()));
         match shares {

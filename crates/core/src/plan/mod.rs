@@ -1,4 +1,18 @@
-//! Plans as data: goals, options and steps, with their words and their stored form. The planner makes them.
+//! Plans as data: their steps, gates and notes, how they are described, and how they are stored.
+//!
+//! A [`Goal`] is what the operator asks for, such as a rollback. From a goal and its [`PlanOptions`], `planner` makes a
+//! [`Plan`], which lists one [`Step`] for each thing to do. This module makes none of those decisions, and the engine
+//! crate applies the plan.
+//!
+//! A plan's id is a hash of everything that decides what is done (see [`identity`]). A plan, on the screen or in a
+//! file, is *stale* when planning again gives a different id.
+//!
+//! Start at [`Plan`] in `model.rs`, then read `steps/`.
+//!
+//! - `goal`, `scope`, `options`, `proposal` and `hotfix`: the planner's input.
+//! - `model`, `steps`, `edits` and `ended_hold`: the plan itself.
+//! - `document`, `title`, `summary`, `schedule`, `deploy_words` and `routine`: what users see of a plan.
+//! - `stored`, `format` and `saved`: how plans are written to the journal and to files.
 
 mod deploy_words;
 mod document;

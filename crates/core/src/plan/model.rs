@@ -1,4 +1,7 @@
-//! The types of a plan: stored in the journal, saved in files and printed as JSON.
+//! Defines [`Plan`], which is stored in the journal, saved in files and printed as JSON.
+//!
+//! Start at the fields of [`Plan`]. Its methods answer questions about the plan as a whole, and [`identity`] computes
+//! its id.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,33 +20,32 @@ use crate::text::clean;
 use crate::text::hash::{hex, sorted_hash};
 use crate::time::Time;
 
-/// The purpose of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlanKind {
-    /// An edit of the pins.
+    /// An edit of the pins, or a deploy or hotfix (see `Plan::deploy`).
     Pin,
-    /// A rollback. If it fails, only a service that was serving is put back.
+    /// A rollback. If the rollback fails, it is undone only for services that were serving before.
     #[serde(rename = "back")]
     Rollback,
-    /// A restart of tasks, with the same image or with what its tag names now.
+    /// A restart of tasks, with the same image or with the image that the tag currently points to.
     Redeploy,
-    /// Another number of replicas; since format version 2.
+    /// A change of the number of replicas; since format version 2.
     Scale,
-    /// An edit of nodes: whether they take tasks, or their role; since format version 2.
+    /// An edit of the availability, role or labels of nodes; since format version 2.
     #[serde(rename = "node")]
     #[strum(serialize = "node")]
     Nodes,
-    /// No change: a record of external deploys.
+    /// A record of deploys that other tools made. Such a plan is never applied.
     #[serde(rename = "seen")]
     #[strum(serialize = "external")]
     ExternalDeploy,
 }
 
 impl PlanKind {
-    /// Returns the format version that a plan of this kind needs. Everything that version 1 can express is written in it,
-    /// so that an older program can finish it.
+    /// Returns the oldest format version that supports this kind of plan. Version 1 is used wherever possible, so that
+    /// an older pinnace can finish the plan.
     pub fn format(self) -> u32 {
         match self {
             Self::Pin | Self::Rollback | Self::Redeploy | Self::ExternalDeploy => FIRST_VERSION,
@@ -51,13 +53,13 @@ impl PlanKind {
         }
     }
 
-    /// Returns the kind's word in JSON.
+    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
 
-/// A complete description of a change: applying it makes no further decision.
+/// A complete description of a change. The executor makes no decision that is not in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     /// The format version that the plan needs, from [`PlanKind::format`] and its steps.
@@ -66,7 +68,7 @@ pub struct Plan {
     pub id: String,
     /// The time of planning; not part of the id.
     pub created: Time,
-    /// The engine's id of the swarm.
+    /// Docker's id of the swarm that the plan was made for.
     #[serde(default)]
     pub swarm: String,
     pub group: GroupKey,
@@ -74,47 +76,51 @@ pub struct Plan {
     /// `parent + 1`.
     pub parent: u64,
     pub kind: PlanKind,
-    /// The engine's API version with which the specs were read.
+    /// The Docker API version with which the specs were read.
     #[serde(default)]
     pub api: String,
-    /// The pin document in force; `None` if there never was one.
+    /// The group's pin document at the time of planning; `None` if the group never had one.
     #[serde(default)]
     pub pins_before: Option<String>,
     /// The pin document after the change.
     #[serde(default)]
     pub pins_after: Option<String>,
-    /// The steps, in the order in which they are taken.
+    /// The steps, in the order in which they are applied.
     #[serde(rename = "units")]
     pub steps: Vec<Step>,
-    /// What services have again although it was rolled back, and may keep from now on.
+    /// Images and revisions that were redeployed after a rollback, and that the plan accepts as intended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<Acceptance>,
-    /// The held change of the group that it ends first.
+    /// An earlier change of the group that is held after its canary, and that this plan ends first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_hold: Option<super::EndedHold>,
-    /// The unfinished changes that it warns of, because they touch the same tasks.
+    /// The unfinished changes that the plan warns about, because they touch the same tasks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concurrent: Vec<ChangeId>,
-    /// Set if it deploys a stack file or a hotfix. Its kind is `Pin` then, which older programs can read.
+    /// The source of a deploy or hotfix; `None` for other plans. A deploy has the kind `Pin`, which older pinnace
+    /// versions can read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deploy: Option<super::DeploySource>,
-    /// Set if it is an update of a refresh, which also goes back for errors in its logs, or if it is stuck and nobody can be asked.
+    /// True if the plan is one update of a refresh. Such an update is also rolled back for errors in its logs, or when
+    /// it is stuck and nobody can be asked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
-    /// When its refresh was planned, which tells the updates of one refresh from those of others; not part of the id.
+    /// When the refresh that this plan belongs to was planned. The time identifies the updates of one refresh, and is
+    /// not part of the id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh_began: Option<Time>,
-    /// How the services fared when the plan was made; not part of the id.
+    /// Which services were failing or serving when the plan was made; not part of the id.
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
-    /// The findings of the checks and of the planner.
+    /// The errors, warnings and infos that came up during planning.
     pub findings: Vec<Finding>,
-    /// Keys that this version does not know.
+    /// Keys that a newer pinnace wrote. They are kept when the plan is written again.
     #[serde(flatten)]
     pub extra: UnknownKeys,
 }
 
-/// What the watch at the end of a change compares with. Docker soon forgets the tasks that would show it.
+/// The health of services before a change, for comparison by the final watch. It is stored because Docker soon forgets
+/// the tasks that would show it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServicesBefore {
@@ -132,34 +138,33 @@ impl ServicesBefore {
     }
 }
 
-/// The acceptance of what another tool deployed again after a rollback took it out of a service.
+/// Records that the operator accepts an image or revision which was rolled back, and which another tool then deployed
+/// again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acceptance {
     pub service: ServiceId,
-    /// The service's name.
     pub name: String,
-    /// The rollback that is overruled.
+    /// The earlier rollback that this acceptance overrules.
     pub rollback: ChangeId,
-    /// The image, if that is back.
+    /// The accepted image, if the rolled-back image was deployed again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
-    /// The revision, if its other parts are back.
+    /// The accepted revision, if rolled-back settings other than the image were deployed again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<SpecCopy>,
 }
 
-/// A step about an image, with its place in the plan.
+/// An image step together with its index in the plan.
 #[derive(Clone, Copy, Debug)]
 pub struct PlacedImageStep<'a> {
-    /// Its index in the plan.
+    /// The step's index in the plan.
     pub at: usize,
     pub step: &'a Step,
-    /// Its data.
     pub image: &'a ImageStep,
 }
 
 impl Plan {
-    /// Creates a plan without steps, in the first format.
+    /// Creates a plan without steps, in the oldest format.
     pub(crate) fn empty(group: GroupKey, kind: PlanKind, created: Time) -> Self {
         Self {
             v: FIRST_VERSION,
@@ -185,7 +190,7 @@ impl Plan {
         }
     }
 
-    /// Returns whether the plan changes neither a service nor the pins, and accepts nothing.
+    /// True if the plan changes neither a service nor the pins, accepts nothing, and ends no hold.
     pub fn has_nothing_to_do(&self) -> bool {
         self.steps.iter().all(|step| step.action == StepAction::None)
             && !self.changes_pins()
@@ -193,19 +198,19 @@ impl Plan {
             && self.ends_hold.is_none()
     }
 
-    /// Returns whether the plan changes the pins in force.
+    /// True if the pins mean something different after the plan. Edits of the document's layout do not count.
     pub fn changes_pins(&self) -> bool {
         let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
         !read(&self.pins_before).means_as(&read(&self.pins_after))
     }
 
-    /// Gives the plan the oldest format that can hold it, so that an older program can finish it.
+    /// Selects the oldest format that can represent the plan, so that an older pinnace can finish the change.
     pub fn use_oldest_format(&mut self) {
         let least = if self.deploy.is_some() { DEPLOY_VERSION } else { self.kind.format() };
         self.use_format(self.steps.iter().map(stored::oldest_format).fold(least, u32::max));
     }
 
-    /// Returns whether the ticket has to name the steps that failed, because several may be under way.
+    /// True if the ticket must record which steps failed, because several steps may run at once.
     pub fn names_culprits(&self) -> bool {
         self.deploy.is_some() || self.steps.iter().any(|step| step.wave.is_some())
     }
@@ -221,28 +226,27 @@ impl Plan {
         }
     }
 
-    /// Returns the steps that post an update, with their index in the plan.
+    /// Returns the steps that are carried out, with their index in the plan. Unchanged and blocked steps are skipped.
     pub fn active(&self) -> impl Iterator<Item = (usize, &Step)> {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
     }
 
-    /// Describes what is done before a step, a line each.
+    /// Describes the preparations and gates of the step at `at`, one per line.
     pub fn prelude(&self, at: usize) -> Vec<String> {
         let own = self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default();
         [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
     }
 
-    /// Returns whether a step has a kind or a gate that only a newer pinnace knows.
     pub(crate) fn has_unknown_step(&self) -> bool {
         self.steps.iter().any(|step| matches!(step.kind, StepKind::Unknown(_)))
     }
 
-    /// Returns whether the plan has a finding with this code about a service.
     pub(crate) fn finds(&self, code: Code, service: &str) -> bool {
         self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
     }
 
-    /// Returns whether the service of an update failed before it. A member of a database never counts as back while it fails.
+    /// True if the service that `step` updates was already failing. Always false for a database member, which never
+    /// counts as rolled back while it fails.
     pub fn was_failing(&self, step: &Step) -> bool {
         let failed = step.image().is_some_and(|image| image.fared.failed)
             || step.rewrite().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
@@ -250,7 +254,7 @@ impl Plan {
         failed && self.kind == PlanKind::Pin && !step.is_member()
     }
 
-    /// Returns whether it rolls a service back only because that was deployed with one that fails.
+    /// True if the plan rolls `service` back only because it was deployed together with a failing service.
     pub(crate) fn takes_along(&self, service: &Service) -> bool {
         let mut failing = self.active().map(|(_, step)| step).filter(|step| step.expects.was_failing).peekable();
         let is_for_others = self.restored_release().is_some()
@@ -259,12 +263,13 @@ impl Plan {
         is_for_others || self.finds(Code::SameDeploy, &service.name)
     }
 
-    /// Returns whether it is a rollback that has no good way back for a service which is down.
+    /// True if the plan is a rollback that found no good target for a service that is down.
     pub fn has_dead_end(&self) -> bool {
         self.dead_ends().next().is_some()
     }
 
-    /// Returns whether such a service has no step at all, or a deploy changes nothing about one that never worked.
+    /// True if the plan does nothing for a broken service: a rollback has no step for a service that is down, or a
+    /// deploy changes nothing in a service that never worked.
     pub fn leaves_service_down(&self) -> bool {
         self.deploy.as_ref().is_some_and(|source| !source.failing.is_empty())
             || self.dead_ends().any(|name| self.active().all(|(_, step)| step.name != *name))
@@ -281,23 +286,24 @@ impl Plan {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
-    /// True if pgEdge's control plane carries out its steps.
+    /// True if pgEdge's control plane carries out the plan's steps.
     pub fn is_delegated(&self) -> bool {
         self.steps.iter().any(|step| step.via().is_some())
     }
 
-    /// Returns whether the plan itself takes something back: if it fails, only a service that was serving is put back.
+    /// True if the plan itself is a rollback, of specs or of replica counts. If such a plan fails, it is undone only
+    /// for services that were serving before.
     pub fn is_rollback(&self) -> bool {
         let goes_back = || self.active().all(|(_, step)| step.action == StepAction::Rollback);
         self.kind == PlanKind::Rollback || (self.kind == PlanKind::Scale && goes_back())
     }
 
-    /// Returns whether it is a rollback, or the restore of a release, which is carried out as a deploy.
+    /// True if the plan is a rollback, or restores a release. A release is restored as a deploy.
     pub fn goes_back(&self) -> bool {
         self.is_rollback() || self.restored_release().is_some()
     }
 
-    /// Returns the name by which a service is shown beside the plan, whether or not it has a step.
+    /// Returns the name under which `service` is shown next to this plan, whether or not the service has a step.
     pub fn name_service(&self, service: &str, naming: Naming) -> String {
         if let Some(step) = self.steps.iter().find(|step| step.name == service) {
             return step.named(naming);
@@ -306,22 +312,22 @@ impl Plan {
         clean(member.filter(|_| naming == Naming::Short).unwrap_or(service))
     }
 
-    /// True if it brings new images or settings, so that a failure is rolled back automatically.
+    /// True if the plan brings new images or settings, so that a failure is rolled back automatically.
     pub fn is_update(&self) -> bool {
         self.kind == PlanKind::Pin && !self.goes_back()
     }
 
-    /// Returns the steps about images, also those that change nothing.
+    /// Returns all image steps, including those that change nothing.
     pub fn image_steps(&self) -> impl Iterator<Item = PlacedImageStep<'_>> {
         self.steps.iter().enumerate().filter_map(|(at, step)| Some(PlacedImageStep { at, step, image: step.image()? }))
     }
 
-    /// Returns the steps about images that are taken.
+    /// Returns the image steps that are carried out, skipping unchanged and blocked steps.
     pub fn image_updates(&self) -> impl Iterator<Item = PlacedImageStep<'_>> {
         self.image_steps().filter(|placed| placed.step.action.is_active())
     }
 
-    /// Returns the step about the image of a service, also if it changes nothing.
+    /// Returns the image step for `service`, even if the step changes nothing.
     pub(crate) fn image_step(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
         self.image_steps().find(|placed| placed.image.service == *service)
     }
@@ -330,8 +336,8 @@ impl Plan {
         self.image_updates().find(|placed| placed.image.service == *service)
     }
 
-    /// Returns the label of a step's action: a step of a redeploy is not called an update, and only a rollback has steps that are
-    /// called so.
+    /// Returns the word for a step's action in this kind of plan. A redeploy says `restart`, and an edit of the pins
+    /// never says `rollback`.
     pub fn action_label(&self, step: &Step) -> &'static str {
         match (self.kind, step.action) {
             (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => "restart",
@@ -340,7 +346,7 @@ impl Plan {
         }
     }
 
-    /// Returns the words before the new image in a line about the plan: `rollback to `. Empty for an edit of pins.
+    /// Returns the words that precede the new image in a summary, such as `rollback to `. Empty for an edit of pins.
     pub(crate) fn image_verb(&self) -> &'static str {
         let has = |is: fn(&Step) -> bool| self.active().any(|(_, step)| is(step));
         match self.kind {
@@ -352,12 +358,12 @@ impl Plan {
         }
     }
 
-    /// Returns whether the plan has a step from which there is no way back.
+    /// True if a step can never be undone, such as the removal of a node.
     pub fn is_irreversible(&self) -> bool {
         self.steps.iter().any(|step| step.inverse() == Inverse::Impossible)
     }
 
-    /// Returns whether this plan gives each target back what another one replaced.
+    /// True if this plan exactly undoes `other`, by restoring every field that `other` edited.
     pub fn takes_back(&self, other: &Self) -> bool {
         let turned = other.net_edits().into_iter().map(|(key, [before, after])| (key, [after, before])).collect();
         !self.steps.is_empty() && self.net_edits() == turned
@@ -373,8 +379,9 @@ impl Plan {
         values
     }
 
-    /// Returns whether the plan only brings back what ran before, so that a protected cluster asks for neither its name nor a
-    /// reason. Undoing a rollback does not: it brings back what an operator got rid of.
+    /// True if the plan only restores what ran before. A protected cluster then asks for neither its name nor a reason.
+    ///
+    /// Undoing a rollback does not count, because that restores what an operator got rid of.
     pub(crate) fn returns_to_what_ran(&self) -> bool {
         self.kind == PlanKind::Rollback
             && !self.active().any(|(_, step)| step.undoes_rollback())
@@ -386,8 +393,8 @@ impl Plan {
         self.image_updates().map(|placed| placed.image).filter(|image| image.unchecked.is_some())
     }
 
-    /// Counts the warnings to acknowledge. Images that could not be verified and errors that were allowed are not
-    /// counted: they have acknowledgements of their own.
+    /// Counts the warnings that the operator must acknowledge. Unverified images and allowed errors are not counted,
+    /// because they are acknowledged separately.
     pub fn warnings(&self) -> usize {
         self.to_acknowledge().count()
     }
@@ -403,12 +410,12 @@ impl Plan {
         found.map(|finding| finding.code.as_str()).collect()
     }
 
-    /// Returns whether the operator allowed an error about a service.
+    /// True if the operator has overridden the error `code` for `service`.
     pub fn allows(&self, code: Code, service: &str) -> bool {
         self.finds(code, service) && self.guesses(Guess::Allowed).contains(code.name())
     }
 
-    /// Returns the reason of the change: what the operator allowed, then the operator's own words.
+    /// Returns the reason to record for the change: the overridden errors, followed by the operator's `own` text.
     pub fn reason(&self, own: &str) -> String {
         let allowed: Vec<&str> = self.guesses(Guess::Allowed).into_iter().collect();
         match (allowed.join(", "), own) {
@@ -419,12 +426,12 @@ impl Plan {
     }
 }
 
-/// Returns the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is
-/// done, and over nothing that only ages.
+/// Computes the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is done.
+/// Values that only change with time are left out.
 pub fn identity(plan: &Plan) -> String {
     let steps: Vec<Value> = plan.steps.iter().map(stored::identity).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
-    // A saved plan that accepts nothing keeps the id that an older program gave it.
+    // Later fields are hashed only when set, so that a saved plan keeps the id that an older pinnace gave it.
     let all = if plan.accepts.is_empty() { all } else { serde_json::json!([all, plan.accepts]) };
     let all = plan.ends_hold.as_ref().map_or_else(|| all.clone(), |hold| serde_json::json!([all, hold]));
     let all = if plan.refresh { serde_json::json!([all, "refresh"]) } else { all };

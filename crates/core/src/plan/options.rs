@@ -1,8 +1,10 @@
-//! The operator's options for a plan: order, credentials, update order, allowed errors.
+//! The operator's options for a plan, such as the order of services, registry credentials and allowed errors.
 //!
-//! The plan decides whose credentials an update sends: a header replaces those stored in the service, which cannot be read
-//! back. Start-first edits the whole update policy: with the order alone, engine 20.10 stores a parallelism of 0 and replaces
-//! all tasks at once.
+//! The plan must decide whose credentials an update sends, because sent credentials replace those stored in the
+//! service, which cannot be read back.
+//!
+//! Start-first writes the whole update policy. Given only the order, Docker Engine 20.10 stores a parallelism of 0 and
+//! replaces all tasks at once.
 
 use std::collections::BTreeSet;
 
@@ -10,54 +12,55 @@ use serde::{Deserialize, Serialize};
 
 use crate::swarm::{EditableFields, Service, ServiceId, SpecField, TaskPair, shared_database};
 
-/// The operator's options for a plan. They are part of its input: other options give another plan.
+/// The operator's options for a plan. They are input to the planner, so different options give a different plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PlanOptions {
     /// The source of the registry credentials for the updates.
     pub sending: CredentialPolicy,
-    /// The order in which the engine replaces a service's tasks.
+    /// Whether new tasks start before or after the old tasks stop.
     pub replacing: UpdateOrderOption,
     /// The ids of services in the order that the operator chose; the other services follow in the planner's
     /// order.
     pub order: Vec<ServiceId>,
-    /// The codes of the guessed errors that the operator allows. Left out if empty, as in the plans of earlier versions, whose
-    /// checksum covers the options.
+    /// The codes of the errors that the operator overrides. Only errors based on a guess can be overridden.
+    ///
+    /// Not serialized if empty, so that the checksums of plans saved by earlier versions stay valid.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
-    /// Left out unless one is set, for the same reason.
+    /// Not serialized unless an option is set, so that the checksums of plans saved by earlier versions stay valid.
     #[serde(skip_serializing_if = "RollbackOptions::is_default")]
     pub rollback: RollbackOptions,
-    /// Who updates a database of pgEdge; `None` leaves that to the settings.
+    /// Whether pinnace or the control plane updates a pgEdge database; `None` uses the settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub via: Option<Via>,
-    /// The file with that database's complete spec.
+    /// The file that contains the complete spec of the pgEdge database.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub spec_file: Option<String>,
     #[serde(skip_serializing_if = "CareOptions::is_default")]
     pub care: CareOptions,
-    /// Set to update independent services together.
+    /// True to update independent services at the same time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub parallel: bool,
-    /// The names of the services that stay as they are.
+    /// The names of the services that the plan must not change.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<String>,
-    /// Set for the dry run of a deploy that would first wait for the unfinished one, or take it over.
+    /// True for the dry run of a deploy that would first wait for an unfinished deploy, or take it over.
     #[serde(skip)]
     pub follows_unfinished: bool,
-    /// Set in the console, where pins go through pgEdge's control plane whenever that can work.
+    /// True in the console, where pins are applied through pgEdge's control plane whenever possible.
     #[serde(skip)]
     pub is_interactive: bool,
 }
 
-/// The operator's choice of precautions; `None` leaves one to the service.
+/// The precautions that the operator chose for an update. A field that is `None` uses the service's own setting.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CareOptions {
     pub pull_first: Option<bool>,
-    /// The number of tasks that go first.
+    /// The number of tasks to update first, as a canary.
     pub canary: Option<u64>,
-    /// The seconds after which the others follow without an order.
+    /// How many seconds the canary runs before the other tasks follow automatically.
     pub canary_for: Option<u64>,
     pub probe: Option<String>,
 }
@@ -68,7 +71,7 @@ impl CareOptions {
     }
 }
 
-/// Who updates the services of a database.
+/// Whether pinnace updates a pgEdge database's services itself, or asks the control plane to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Via {
@@ -80,18 +83,19 @@ pub enum Via {
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "one for each flag")]
 pub struct RollbackOptions {
-    /// Set to restore only the image, also of a failing service.
+    /// True to restore only the image, even if the service is failing.
     pub image_only: bool,
-    /// Set to replace all tasks of a service together, unless it is a database.
+    /// True to replace all tasks of a service at once, unless the service is a database.
     pub all_at_once: bool,
-    /// Set to add the healthy services that changed in the same deploy as the failing ones.
+    /// True to also roll back the healthy services that changed in the same deploy as the failing ones.
     pub whole_deploy: bool,
-    /// Set to undo all of the last deploy of a healthy service or stack, and not only its images.
+    /// True to undo the whole last deploy of a healthy service or stack, and not only its images.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub last_deploy: bool,
-    /// The parts that are taken or left out against the default; a later one wins.
+    /// The parts of the spec that the operator included or excluded, overriding the default. Later entries win.
     pub parts: Vec<PartChoice>,
-    /// The services that were seen to fail, by name. If there are any, the others only go along.
+    /// The names of the services that were seen to fail. If any are listed, the other services are rolled back only to
+    /// accompany them.
     #[serde(skip)]
     pub failed: Vec<String>,
 }
@@ -102,33 +106,34 @@ impl RollbackOptions {
     }
 }
 
-/// The operator's word on parts of a rollback.
+/// The operator's choice to include parts of a spec in a rollback, or to exclude them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartChoice {
-    /// A part (`environment.DB_URL`, `DB_URL`, `image`), all of a field (`secrets`) or `all`; after `SERVICE:`, in that service only.
+    /// One part (`environment.DB_URL`, `DB_URL`, `image`), a whole field (`secrets`), or `all`. The prefix `SERVICE:`
+    /// limits the choice to one service.
     pub name: String,
     #[serde(rename = "taken")]
     pub is_taken: bool,
 }
 
-/// The rule for the source of registry credentials.
+/// Decides whose registry credentials an update uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CredentialPolicy {
-    /// The credentials stored in the service; the operator's if the service moves to another registry.
+    /// Keeps the credentials stored in the service, but sends the operator's if the service moves to another registry.
     #[default]
     Auto,
-    /// Always the credentials stored in the service.
+    /// Always keeps the credentials stored in the service.
     Stored,
-    /// The operator's credentials wherever there are any; they replace the stored ones.
+    /// Sends the operator's credentials whenever the operator has any, replacing the stored ones.
     Operator,
 }
 
-/// The order in which the engine replaces a service's tasks.
+/// Whether Docker starts a service's new tasks before or after it stops the old tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum UpdateOrderOption {
-    /// The order of the service's own update policy.
+    /// Uses the order in the service's own update policy.
     #[default]
     AsItIs,
     /// New tasks start before old ones stop, where nothing forbids it.
@@ -148,12 +153,12 @@ pub fn forbids_start_first(service: &Service) -> Option<&'static str> {
     }
 }
 
-/// Returns whether a service has the order start-first although two of its tasks could clash.
+/// True if the service is set to start-first although an old and a new task could clash.
 pub fn needs_stop_first(service: &Service) -> bool {
     service.policy.start_first && !service.mode.is_job() && forbids_start_first(service).is_some()
 }
 
-/// Returns whether the update policy in these fields has the order start-first; `None` if they have no policy.
+/// Returns whether the update policy in these fields is start-first; `None` if there is no update policy.
 pub(crate) fn has_start_first(editable_fields: &EditableFields) -> Option<bool> {
     Some(editable_fields.update.as_ref()?.value.as_ref()?.get("Order").is_some_and(|order| order == "start-first"))
 }
@@ -165,9 +170,10 @@ pub(crate) fn default_policy(order: &str) -> serde_json::Value {
     })
 }
 
-/// Returns the fields with the order of the update policy set. If there is no policy, the
-/// engine's defaults are written out in full: with the order alone, the engine would replace all tasks at
-/// once (Docker Engine 20.10).
+/// Returns a copy of the fields whose update policy has the given order.
+///
+/// If there is no policy, Docker's defaults are written out in full. Given only the order, Docker Engine 20.10 would
+/// replace all tasks at once.
 pub(crate) fn with_order(editable_fields: &EditableFields, order: &str) -> EditableFields {
     let Some(now) = &editable_fields.update else { return editable_fields.clone() };
     let mut value = match &now.value {

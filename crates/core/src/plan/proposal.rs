@@ -1,4 +1,15 @@
-//! What a stack file, a release or a hotfix would make of a group, without the values. Those stay in the engine's client that proposed it.
+//! Describes what a stack file, a release or a hotfix would change in a group. Such a description is a [`Proposal`].
+//!
+//! The engine crate makes proposals in `docker/proposed/`. For a stack file, it captures the writes of the user's own
+//! `docker stack deploy`, and compares them with the swarm. The values may be secret, so they stay in the memory of
+//! that engine client. The planner (`planner/goal/deploy/`) gets only names and hashes.
+//!
+//! A changed service becomes an image step with a `Rewrite`, so that checks, gates and evidence need no separate form
+//! for deploys. The step's `Expectation` names the kind of workload and its dependencies, and `rollout/excuse.rs`
+//! decides which of its crashes the deploy waits out.
+//!
+//! An unchanged service that must keep working becomes a step that only watches. So does a site that must respond. The
+//! site's full URL stays in the client's memory (`sites/` in the engine crate).
 
 use std::collections::BTreeMap;
 
@@ -11,45 +22,46 @@ use crate::text::problem::Problem;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proposal {
-    /// The names of the stack files, or that of the release; empty for a hotfix.
+    /// The names of the stack files, or the name of the release; empty for a hotfix.
     pub files: Vec<String>,
     pub release: Option<ProposedRelease>,
     pub rotation: Rotation,
-    /// What is done with networks, secrets and configs, by their names.
+    /// The networks, secrets and configs to create or relabel, each with its name.
     pub resources: Vec<(String, ObjectStep)>,
-    /// The secrets that exist already. Their content cannot be read.
+    /// The names of the secrets that already exist. Docker does not reveal their content.
     pub kept_secrets: Vec<String>,
-    /// What the engine would refuse, each with the name of its service, secret or config.
+    /// The writes that Docker would reject, each with the name of its service, secret or config.
     pub refusals: Vec<(String, Problem)>,
     pub services: Vec<ProposedService>,
     pub removed: Vec<ServiceId>,
-    /// Set by `--with-registry-auth`.
+    /// True if `--with-registry-auth` was given.
     pub sends_logins: bool,
     pub sites: Vec<ProposedSite>,
 }
 
-/// A site that has to work afterwards, and how it answers now.
+/// A website that must work after the deploy, and how it responds before the deploy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProposedSite {
-    /// Its address without credentials and query.
+    /// The site's URL, without credentials and query string.
     pub name: String,
-    /// The last wrong answer, if it gave one.
+    /// The site's last bad response, if it gave one.
     pub fault: Option<String>,
-    /// Set if it gave a good one.
+    /// True if the site gave at least one good response.
     pub has_worked: bool,
-    /// An answer that is not wrong, and says nothing about the application.
+    /// A response that is not an error, but does not prove that the application works, such as a redirect to another
+    /// host.
     pub no_proof: Option<String>,
 }
 
-/// What of a release an operator wants back.
+/// Selects a release, and which of its services and parts to restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReleaseChoice {
     pub group: GroupKey,
     pub scope: Scope,
     pub number: u64,
-    /// Set to remove the services that the release does not have.
+    /// True to remove the services that are not in the release.
     pub prune: bool,
-    /// The names of the parts that stay as they are, as in a [`PartChoice`](super::PartChoice).
+    /// The names of the parts that are not restored, written as in a [`PartChoice`](super::PartChoice).
     pub without: Vec<String>,
 }
 
@@ -63,71 +75,71 @@ impl ReleaseChoice {
 pub struct ProposedRelease {
     pub choice: ReleaseChoice,
     pub lost: Vec<LostResource>,
-    /// The names in `without` that mean no part which differs.
+    /// The names in `ReleaseChoice::without` that match no differing part.
     pub unknown_parts: Vec<String>,
-    /// The networks that come back with another subnet, because theirs is taken.
+    /// The networks that are recreated with a different subnet, because their original subnet is in use.
     pub moved_networks: Vec<String>,
-    /// The services that need a login for their image, which the operator does not have.
+    /// The services whose image needs registry credentials that the operator does not have.
     pub without_login: Vec<String>,
 }
 
-/// Something that a spec of a release names, and that was removed since.
+/// A network, secret or config that a release refers to, and that has since been removed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LostResource {
     pub service: String,
     pub resource: Resource,
     pub name: String,
-    /// Set if another one has its name now.
+    /// True if a different resource of the same name exists.
     pub is_replaced: bool,
-    /// What a network was, and the one with its name is not: `internal`, `encrypted`.
+    /// The properties (`internal`, `encrypted`) that the original network had, and that its replacement lacks.
     pub lost_protection: Vec<&'static str>,
 }
 
-/// What a deploy does about the versions of its configs and secrets.
+/// How a deploy versions the stack's configs and secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rotation {
-    /// The secrets that get a new version if the engine refuses the file's content for the current one.
+    /// The secrets that get a new version if Docker reports that the file's content differs from the current version.
     pub compared: Vec<String>,
-    /// The versions that the file does not use, by name.
+    /// The config and secret versions that the stack file no longer uses, by name.
     pub superseded: Vec<(Resource, String)>,
 }
 
-/// Its only fraction, a policy's ratio of failures, comes from JSON and is never NaN.
+/// The only float in a proposal, an update policy's failure ratio, comes from JSON and is never NaN.
 impl Eq for Proposal {}
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProposedService {
-    /// The service as the engine would have it.
+    /// The service as it would be after the deploy.
     pub after: Service,
     pub content: SpecContent,
     pub fate: ServiceFate,
-    /// Unset if the file leaves the number of replicas out.
+    /// True if the stack file specifies the number of replicas.
     pub names_replicas: bool,
-    /// Set if the operator's login is sent with it.
+    /// True if the operator's registry credentials are sent with the service's spec.
     pub has_login: bool,
-    /// The whole names of the services in its `depends_on`.
+    /// The full names of the services in this service's `depends_on`.
     pub depends_on: Vec<String>,
     pub emptied: Vec<EmptiedValue>,
     pub failed_lookup: Option<FailedLookup>,
-    /// Set if it has an id in place of the file's tag.
+    /// Set if the image was rebuilt on its node, so the spec has an image id instead of the stack file's tag.
     pub rebuilt: Option<Rebuilt>,
 }
 
 impl ProposedService {
-    /// Returns its image as the file names it.
+    /// Returns the image as the stack file names it, even if the spec gets an image id instead.
     pub(crate) fn named_image(&self) -> &str {
         self.rebuilt.as_ref().map_or(self.after.image(), |rebuilt| &rebuilt.name)
     }
 }
 
-/// A value that is empty for want of a variable, wholly or in part.
+/// A value in a stack file that is wholly or partly empty, because a variable to interpolate has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EmptiedValue {
     pub variable: String,
-    /// In words: `environment DB_URL`.
+    /// The affected part of the spec, for display, such as `environment DB_URL`.
     pub part: String,
     pub gap: VariableGap,
-    /// Set if the running service has what would be missing.
+    /// True if the running service has the value that the deploy would empty.
     pub is_live: bool,
 }
 
@@ -135,17 +147,17 @@ pub struct EmptiedValue {
 pub enum VariableGap {
     #[default]
     Unset,
-    /// As a CI system sets one for a secret that it does not have.
+    /// The variable is set but empty, which is how CI systems pass a secret that they do not have.
     Empty,
-    /// This `.env` has it, and was not read.
+    /// The variable is defined in this `.env` file, which was not read.
     Unread(String),
-    /// Its value in this file uses another variable, which is not set.
+    /// The variable's value in this file refers to another variable, which is not set.
     Incomplete(String),
-    /// The same for a `$word`, which may not be meant as a variable.
+    /// The variable's value in this file is cut short at an unset `$word`, which may not be meant as a variable.
     Cut(String),
 }
 
-/// Why Docker got no digest for an image.
+/// Why Docker could not resolve an image to a digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailedLookup {
     Denied,
@@ -155,7 +167,7 @@ pub enum FailedLookup {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum ServiceFate {
-    /// It holds the hash of the spec.
+    /// The service is new. The string is the hash of its spec.
     Created(String),
     Unchanged,
     Changed {
@@ -164,32 +176,35 @@ pub enum ServiceFate {
     },
 }
 
-/// What a plan keeps of its proposal.
+/// The part of a [`Proposal`] that is stored with the plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploySource {
-    /// Empty for a hotfix. A restore has `release 3` here, so that programs without releases take it for a deploy.
+    /// The names of the stack files; empty for a hotfix. A restore has a name such as `release 3` here, so that pinnace
+    /// versions without releases treat it as a deploy.
     pub files: Vec<String>,
     /// The number of the release that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release: Option<u64>,
-    /// The parts that its restore leaves as they are. Whoever resumes it has to arrive at the same specs.
+    /// The parts that a restore leaves unchanged. They are stored so that whoever resumes the restore arrives at the
+    /// same specs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
-    /// The services of the files that keep their specs.
+    /// The services in the stack files whose specs do not change.
     pub unchanged: Vec<String>,
-    /// Those of them whose spec never worked, if the deploy changes nothing. To repeat a failed deploy is no success.
+    /// The unchanged services whose spec has never worked. Filled only if the deploy changes nothing, so that repeating
+    /// a failed deploy does not count as a success.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failing: Vec<String>,
-    /// The services that are left as they are, whatever the files say.
+    /// The services that are left as they are, whatever the stack files specify.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<String>,
-    /// The `depends_on` of the services that have one, by whole names.
+    /// The `depends_on` list of each service that has one. All service names are full names.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub depends_on: BTreeMap<String, Vec<String>>,
 }
 
 impl Proposal {
-    /// Returns whether it also asks for a step of an earlier plan that needs no values.
+    /// True if this proposal still calls for `step`, which comes from an earlier plan and needs no spec values.
     pub fn asks_for(&self, step: &Step) -> bool {
         let own = self.services.iter().find(|service| service.after.name == step.name);
         match (step.replicas(), step.object()) {
@@ -205,7 +220,7 @@ impl Proposal {
 }
 
 impl Rotation {
-    /// The label in which a later version has the name from the stack file.
+    /// The label in which a later version of a config or secret records its name from the stack file.
     pub const VERSION_OF: &str = "pinnace.version-of";
 
     /// Splits the name of a later version, such as `shop_nginx.v2`, into its base and its number.

@@ -1,11 +1,12 @@
-//! Leaves out of a plan what a pipeline would print in every run.
+//! Removes the notes and findings from a plan that a CI pipeline would otherwise print on every run.
 
 use super::{Impact, Plan, PlanKind, Rank};
 use crate::finding::{Code, Finding, Severity};
 
 impl Plan {
-    /// Returns it without the notes that one of these earlier plans had word for word. A plan that needs a decision keeps all,
-    /// and an outage is always mentioned.
+    /// Returns a copy of the plan without the notes and infos that an `earlier` plan had word for word.
+    ///
+    /// A plan with warnings or errors keeps everything, and an outage is always mentioned.
     #[must_use]
     pub fn without_notes_of(&self, earlier: &[Self]) -> Self {
         let mut plan = self.clone();

@@ -1,5 +1,7 @@
-//! A plan saved in a file, to be applied later. The file contains the goal and the options, so that the
-//! plan can be made again and compared. A saved plan is fresh if both are equal, whatever its age.
+//! Saves a plan to a file, to be applied later.
+//!
+//! The file also contains the goal and the options, so that the plan can be made again and compared. If both plans are
+//! equal, the saved plan is still valid, whatever its age.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,28 +11,25 @@ use super::{
 };
 use crate::text::hash::sorted_hash;
 
-/// A saved plan, with the input that it was made from.
+/// The content of a plan file: the plan, and the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlan {
     /// The format version that the plan, its goal and its options need.
     pub v: u32,
     /// A SHA-256 over the other fields with sorted keys, to detect damage and edits.
     pub sum: String,
-    /// The goal that the plan was made for.
     pub goal: Goal,
     #[serde(default, rename = "manner")]
     pub options: PlanOptions,
-    /// The complete plan, as it was saved.
     pub plan: Plan,
 }
 
-/// The reason why a file is rejected as a saved plan.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SavedPlanError {
-    /// The file is not a saved plan, or it is truncated; the text is the cause.
+    /// The file is not a saved plan, or is truncated. The string gives the cause.
     #[error("the file is not a saved plan: {0}")]
     NoPlan(String),
-    /// A later version wrote the file; the number is its format version.
+    /// A newer pinnace wrote the file. The number is the file's format version.
     #[error("a newer version of pinnace saved this plan (format {0})")]
     Newer(u64),
     /// The checksum does not match: the file was damaged or edited.
@@ -39,7 +38,6 @@ pub enum SavedPlanError {
 }
 
 impl SavedPlanError {
-    /// Returns the remediation, for display.
     pub fn hint(&self) -> &'static str {
         match self {
             Self::Newer(_) => "use that version, or save the plan again with this one",
@@ -49,13 +47,13 @@ impl SavedPlanError {
 }
 
 impl SavedPlan {
-    /// Creates a saved plan with its checksum.
+    /// Prepares a plan for saving, by choosing the format version and computing the checksum.
     pub fn new(goal: Goal, mut options: PlanOptions, plan: Plan) -> Self {
-        // A command has to take the way that the console chose.
+        // If the console chose the control plane, the CLI command that applies the file must use it too.
         if std::mem::take(&mut options.is_interactive) && plan.is_delegated() && matches!(goal, Goal::Pins { .. }) {
             options.via = Some(Via::ControlPlane);
         }
-        // An older program would call a file with these damaged.
+        // An older pinnace would report a file with these options or goals as damaged, so raise the format version.
         let is_newer = !options.rollback.is_default()
             || !options.care.is_default()
             || options.via.is_some()
@@ -76,13 +74,13 @@ impl SavedPlan {
         sorted_hash(&serde_json::json!([self.v, self.goal, self.options, self.plan]))
     }
 
-    /// Returns the content of the file, as JSON.
+    /// Returns the content of the plan file, as JSON.
     pub fn write(&self) -> String {
         let text = serde_json::to_string_pretty(self).unwrap_or_default();
         format!("{text}\n")
     }
 
-    /// Returns whether a text has the form of a saved plan, be it edited or of another format version.
+    /// True if `text` looks like a saved plan, even one that was edited or has another format version.
     pub fn is_one(text: &str) -> bool {
         #[expect(
             clippy::zero_sized_map_values,
@@ -93,10 +91,11 @@ impl SavedPlan {
         ["v", "sum", "plan"].iter().all(|key| keys.contains_key(*key))
     }
 
-    /// Parses the content of a file.
+    /// Parses and verifies the content of a plan file.
     ///
     /// # Errors
-    /// If it is not a saved plan of this format version, or if any value differs from what was
+    ///
+    /// Fails if the text is not a saved plan in a supported format version, or if any value differs from what was
     /// saved.
     pub fn read(text: &str) -> Result<Self, SavedPlanError> {
         let value: serde_json::Value = serde_json::from_str(text)
@@ -110,7 +109,7 @@ impl SavedPlan {
         if saved.plan.has_unknown_step() {
             return Err(SavedPlanError::Newer(saved.v.into()));
         }
-        // A step keeps only the keys of its kind, so the checksum would miss an edit of the others.
+        // A step keeps only the keys of its own kind, so the checksum would miss an edit of the other keys.
         let stored = Vec::<Unit>::deserialize(&value["plan"]["units"]).ok();
         let is_as_stored = stored == Some(saved.plan.steps.iter().map(Unit::from).collect());
         let whole = is_as_stored && saved.checksum() == saved.sum && identity(&saved.plan) == saved.plan.id;

@@ -1,4 +1,4 @@
-//! The course of a plan in words: what comes first, what goes together, and how long it takes.
+//! Describes the schedule of a plan: what comes first, what runs in parallel, and how long the plan takes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,15 +8,15 @@ use crate::swarm::{Naming, NodeId};
 use crate::text::{clean, join_names, plural};
 use crate::time::span;
 
-/// The most services that a sentence names.
+/// The maximum number of services to name in one sentence.
 const NAMED: usize = 6;
 
 impl Plan {
-    /// Describes what is done before the first step, a line each.
+    /// Describes the preparations before the first step, such as pulling images, one per line.
     pub(super) fn opening(&self) -> Vec<String> {
         let pulls = self.image_updates().filter_map(|placed| placed.step.pull());
         let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
-        // Without a step, the title says it.
+        // If the plan has no steps, its title already mentions the hold.
         let hold = self.ends_hold.iter().filter(|_| !self.steps.is_empty());
         let mut lines: Vec<String> = hold.map(|hold| format!("first {}", hold.describe())).collect();
         if !nodes.is_empty() {
@@ -29,8 +29,8 @@ impl Plan {
         lines
     }
 
-    /// Says in which order the services are updated: `in this order: db, then api, web together`. The brief view says nothing
-    /// if all go at once.
+    /// Describes the order of the updates, for example `in this order: db, then api, web together`. In the brief view,
+    /// returns `None` if all services update at once.
     pub fn describe_order(&self, detail: Detail, naming: Naming) -> Option<String> {
         let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         steps.retain(|step| matches!(step.stage(), Stage::Services | Stage::Periodic) && step.node().is_none());
@@ -52,20 +52,21 @@ impl Plan {
         Some(format!("in this order: {}", words.join(", then ")))
     }
 
-    /// Names the services that a deploy leaves running, and checks at its end.
+    /// Names the unchanged services that a deploy checks at its end; `None` if there are none.
     pub fn describe_clients(&self, naming: Naming) -> Option<String> {
         let names: Vec<_> =
             self.active().filter(|(_, step)| step.watches_client()).map(|(_, step)| step.named(naming)).collect();
         (!names.is_empty()).then(|| clean(&format!("must still work afterwards: {}", join_names(&names, NAMED))))
     }
 
-    /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
-    /// or the time of one is not known.
+    /// Estimates how long the plan takes, for example `about 25 s`. `settle` is how long new tasks must stay up.
+    ///
+    /// Returns `None` if the plan carries out no step, or if a step has no estimate.
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
         Self::describe_total(&[self], settle)
     }
 
-    /// Describes the time that some plans take one after another, like [`Self::describe_duration`].
+    /// Estimates how long `plans` take when applied one after another, in the form of [`Self::describe_duration`].
     pub fn describe_total(plans: &[&Self], settle: Duration) -> Option<String> {
         let times: Vec<Duration> = plans.iter().map(|plan| plan.duration(settle)).collect::<Option<_>>()?;
         Some(format!("about {}", span(times.into_iter().reduce(Duration::saturating_add)?)))
@@ -74,12 +75,12 @@ impl Plan {
     fn duration(&self, settle: Duration) -> Option<Duration> {
         let (mut waves, mut alone) = (BTreeMap::<u32, Duration>::new(), None::<Duration>);
         for (_, step) in self.active() {
-            // A gate replaces the settle time.
+            // A Patroni gate replaces the settle time.
             let has_gate = step.member_rule().is_some_and(|rule| !rule.is_blind);
             let is_watched = !has_gate
                 && step.settles()
                 && (step.service().is_some() || step.effect.restarts + step.effect.starts > 0);
-            // Tasks settle while the engine watches them; a canary has settled before.
+            // Docker's monitor period counts toward the settle time. A canary adds a settle time of its own.
             let settle = settle
                 .saturating_sub(Duration::from_secs(step.monitor_seconds.unwrap_or(0)))
                 .saturating_add(if step.canary().is_some() { settle } else { Duration::ZERO });

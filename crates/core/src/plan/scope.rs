@@ -1,4 +1,4 @@
-//! The services of a group that a plan is about.
+//! Selects the services of a group that a plan applies to.
 
 use std::collections::BTreeSet;
 
@@ -6,15 +6,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::swarm::{Service, member_of};
 
-/// A selection of a group's services.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scope {
     /// All services of the group.
     Group,
-    /// The services of the member with this name.
+    /// The services of one member: a db node of a database, or a stack's service by its short name.
     Member(String),
-    /// The service with this name.
+    /// The service with this full name.
     Service(String),
     /// The services with these names, each chosen by the operator.
     Services(BTreeSet<String>),
@@ -25,7 +24,7 @@ impl Scope {
         self.names(&member_of(service), &service.name)
     }
 
-    /// Returns whether a service of this member and name is in the scope, also when it no longer exists.
+    /// True if the service with this member name and full name is in the scope. The service need not exist any more.
     pub fn names(&self, member: &str, service: &str) -> bool {
         match self {
             Self::Group => true,

@@ -1,11 +1,11 @@
-//! A plan in one line: for the journal, the history and the screens.
+//! One-line descriptions of a plan, for the journal, the history and the screens.
 
 use super::{Plan, PlanKind, Step, StepAction, Values, at_most};
 use crate::reference::{ImageRef, image_at};
 use crate::text::{clean, grouped_as_met, join_names, plural};
 
 impl Plan {
-    /// Describes the plan: `update pg:17.10 on n1, n2`, or `… on 3 services of n1`.
+    /// Describes the plan in one line, such as `update pg:17.10 on n1, n2` or `… on 3 services of n1`.
     pub fn summary(&self) -> String {
         if self.kind == PlanKind::Nodes {
             return self.describe_nodes();
@@ -101,12 +101,13 @@ impl Plan {
         format!("{}{to}{more}", self.image_verb())
     }
 
-    /// Returns the word for what its steps change.
+    /// Returns `node` or `service`, depending on what the plan changes.
     pub fn noun(&self) -> &'static str {
         if self.kind == PlanKind::Nodes { "node" } else { "service" }
     }
 
-    /// Describes a plan that takes no step: `pins only`, or `accept the redeployed revision of shop_api`.
+    /// Describes a plan that carries out no step, for example as `pins only` or
+    /// `accept the redeployed revision of shop_api`.
     pub(crate) fn describe_without_steps(&self) -> String {
         let names: Vec<&str> = self.accepts.iter().map(|acceptance| acceptance.name.as_str()).collect();
         if names.is_empty() {
@@ -115,7 +116,8 @@ impl Plan {
         clean(&format!("accept the redeployed revision of {}", join_names(&names, 2)))
     }
 
-    /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.
+    /// Describes what happens to which nodes, such as `drain node-2, node-3`. The pause before a drain is not
+    /// mentioned.
     pub(crate) fn describe_nodes(&self) -> String {
         if let Some((_, step)) = self.active().find(|(_, step)| step.labels_node()) {
             return format!("label {}: {:.200}", step.member, step.values(clean).to);
@@ -128,7 +130,7 @@ impl Plan {
     }
 }
 
-/// Describes how many tasks have to leave the nodes, or start on them; empty if none is affected.
+/// Describes how many tasks must stop or start on the steps' nodes; empty if no task is affected.
 fn leaving(steps: &[&Step]) -> String {
     if steps.iter().all(|step| step.forecast().is_empty()) {
         return String::new();

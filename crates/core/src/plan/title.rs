@@ -1,4 +1,4 @@
-//! The title of a plan.
+//! Builds the heading under which a plan is shown.
 
 use super::{Plan, PlanKind, Step, StepAction, Values};
 use crate::reference::ImageRef;
@@ -6,21 +6,22 @@ use crate::swarm::GroupKind;
 use crate::text::sentence::capitalised;
 use crate::text::{clean, plural};
 
-/// The longest image in a title that keeps its name in front of its tag.
+/// A title shortens an image that is longer than this many characters by dropping the name in front of the tag.
 const NAMED_IMAGE: usize = 24;
 
 impl Plan {
-    /// Returns the name that its change has, or will have.
+    /// Returns the name that the change gets when this plan is applied.
     pub fn change_name(&self) -> String {
         crate::swarm::id::change_name(&self.group.name, self.parent.saturating_add(1))
     }
 
-    /// Says what the plan does: `Roll back shop_web to web:1.6`.
+    /// Returns a heading such as `Roll back shop_web to web:1.6`.
     pub fn title(&self) -> String {
         self.title_with(true)
     }
 
-    /// Returns the title without what the services get, which their rows say too.
+    /// Returns the title without the target, such as `Roll back shop_web`, for views whose rows already show the
+    /// target.
     pub fn short_title(&self) -> String {
         self.title_with(false)
     }
@@ -86,7 +87,7 @@ impl Plan {
     }
 }
 
-/// Returns what all of these steps lead to, if it is the same.
+/// Describes the target that all `steps` have in common; `None` if their targets differ.
 fn shared_target(steps: &[&Step]) -> Option<String> {
     let short = |image: ImageRef| image.short(image.short(true).len() <= NAMED_IMAGE);
     let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), short);

@@ -1,4 +1,4 @@
-//! The judgement of a deploy that another tool made, for `pinnace wait`.
+//! Judges a deploy that another tool made, for `pinnace wait`. Start at [`AwaitedDeploy::judge`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,43 +18,46 @@ use crate::world::World;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
     Waits(Wait),
-    /// All of its tasks are up, but have to stay up for this long.
+    /// All of the service's tasks are up, but must stay up for this long.
     Settles(Duration),
-    /// Its tasks have stayed up for this long.
+    /// The service's tasks have stayed up for this long.
     Works(Duration),
-    /// Its tasks were meant to end, and none failed.
+    /// The service's tasks were meant to exit, and none failed.
     Completed,
-    /// Its tasks have stayed up, but so did those that crashed.
+    /// The tasks have stayed up so far, but earlier tasks ran just as long before they crashed.
     TooEarly(String),
-    /// It has completed more often than asked.
+    /// The job has completed more often than requested.
     Repeated(Surplus),
-    /// The engine paused its rollout, through no fault of the revision.
+    /// Docker paused the rollout for a reason that is not the new revision's fault.
     Paused(String),
     Failed(String),
 }
 
 pub struct AwaitedDeploy {
     settle: Duration,
-    /// Set if the operator chose that time, which then also limits the watch over a repair.
+    /// True if the operator chose the settle time. That time then also limits the longer watch of a service that was
+    /// crashing.
     pub is_settle_chosen: bool,
     began: Time,
-    /// `None` if the deploy has written only one service, and so has restarted nothing that this uses.
+    /// When the deploy first wrote a service; `None` if it wrote only one service, and so restarted none of that
+    /// service's dependencies.
     first_write: Option<Time>,
     services: BTreeMap<ServiceId, Awaited>,
 }
 
 struct Awaited {
-    /// The tasks that ended before the deploy, or were outlived before the wait.
+    /// The ids of the tasks to ignore: they ended before the deploy, or the service recovered from them before the wait
+    /// began.
     known: BTreeSet<String>,
-    /// The start of a rollback that belongs to an earlier deploy.
+    /// The start time of a rollback that belongs to an earlier deploy.
     earlier_rollback: Option<Time>,
-    /// Set while it is on its way without a failure.
+    /// True while the service is still coming up, and no task has failed.
     is_starting: bool,
     repair: RepairWatch,
 }
 
 impl AwaitedDeploy {
-    /// The world has the tasks of the services.
+    /// Starts to watch `services`. The tasks of these services must already be loaded into `world`.
     pub fn new(world: &World, services: &[&Service], settle: Duration, now: Time) -> Self {
         let writes = || services.iter().filter_map(|service| service.last_update());
         let newest = writes().max().unwrap_or(now);
@@ -66,9 +69,9 @@ impl AwaitedDeploy {
             let timeline = world.timeline(service);
             let deployed = service.last_update().map(|at| at.before(SLACK));
             let has_outlived = matches!(world.state(&service.id), HealthState::Ok | HealthState::Finished);
-            // What is not run again stays as it ended.
+            // A job that is not run again keeps the result of its last run.
             let counts_failures = !has_outlived && (is_meant || timeline.workload != Workload::Server);
-            // What failed for want of another service is tried again, and that try counts.
+            // A task that failed because another service was down is retried, and only the retry counts.
             let outages = Outages::around(world, service);
             let is_explained =
                 |run: &Run<'_>| timeline.is_retried(run.task) && run.task.since.is_some_and(|at| outages.explain(at));
@@ -93,7 +96,7 @@ impl AwaitedDeploy {
         }
     }
 
-    /// Returns whether the deploy has given a service another revision, or other labels.
+    /// True if the deploy gave `service` a new revision or new labels.
     pub fn has_changed(&self, service: &Service) -> bool {
         let is_meant = self.services.get(&service.id).is_some_and(|awaited| awaited.earlier_rollback.is_none());
         is_meant && (service.has_new_revision() || service.is_relabelled())
@@ -153,13 +156,13 @@ impl AwaitedDeploy {
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
             Convergence::Converged if let Some(surplus) = timeline.surplus() => Standing::Repeated(surplus),
             Convergence::Pending(Wait::FurtherRun) => Standing::Waits(Wait::FurtherRun),
-            // Only the engine counts the completed tasks of a job without those of its earlier runs.
+            // Only Docker can count a job's completed tasks without those of its earlier runs.
             _ if service.mode.is_job() && state == HealthState::Finished => Standing::Completed,
-            // Nothing more will happen, or only in the next period.
+            // The failure is final: nothing more will happen, or not before the next scheduled run.
             Convergence::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
                 Standing::Failed(look.describe(task).why)
             }
-            // Docker wants no task of such a service, so it has all that it wants.
+            // A global service that fits no node needs no task, so Docker considers it complete.
             Convergence::Converged if service.mode == ServiceMode::Global && world.candidates(service).is_empty() => {
                 Standing::Waits(Wait::NoNodeTakesTasks)
             }

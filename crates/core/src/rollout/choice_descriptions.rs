@@ -1,5 +1,6 @@
-//! Descriptions of what each order would do to a change that waits or was left unfinished. They name
-//! images and parts, not directions.
+//! Describes what each of the operator's commands would do to a change that is waiting or was left unfinished.
+//!
+//! The descriptions name the actual images and parts, rather than saying "forward" or "back". Start at [`offer`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,36 +15,37 @@ use crate::swarm::ServiceId;
 use crate::text::clean;
 use crate::time::{Time, age};
 
-/// What the order to keep everything does.
+/// The description of `OperatorCommand::KeepAsIs`.
 const KEEP: &str = "keep every service as is, and end the change";
 
-/// The context in which an order is described.
+/// What is needed to describe the effect of an operator's command on a change.
 #[derive(Clone, Copy, Debug)]
 pub struct CommandContext<'a> {
     pub plan: &'a Plan,
-    /// The change's current progress.
     pub progress: &'a Progress,
-    /// The group's changes, from which the past of each image is described.
+    /// The group's earlier changes, which show whether each image ran or failed before.
     pub history: &'a GroupHistory,
-    /// The steps whose services another tool changed since: a rollback leaves them as they are.
+    /// The indexes of the steps whose services another tool has changed. A rollback leaves those services alone.
     pub edited: &'a BTreeSet<usize>,
-    /// The steps whose services have the other value than the journal says, if nobody carries the change out.
+    /// The indexes of the steps whose services contradict the state in the journal. Filled only if no process is
+    /// applying the change.
     pub contradicted: &'a BTreeSet<usize>,
     /// The index of a stuck step that the change would stop waiting for if it continues.
     pub past: Option<usize>,
-    /// Set if the order's run can ask the operator; a verb cannot.
+    /// True if the operator can be asked questions while the command is carried out. False in the CLI.
     pub asks: bool,
     /// The UTC offset of displayed times, in seconds east.
     pub offset: i32,
 }
 
-/// Says which value a step's service or node has, where the journal says otherwise and nobody carries the change out.
+/// Describes which value a step's service or node really has, when that contradicts the journal and no process is
+/// applying the change.
 pub fn contradiction_note(step: &Step, state: StepState) -> String {
     let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {
         StepState::Untouched => format!("{name} already has {to}: another tool set it"),
         StepState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
-        // Of several edits of a node, the last can be reversed to the value before the first.
+        // If a node has several edits, it can have been reverted to the value before the first edit.
         StepState::Done | StepState::Failed if step.node().is_some() => {
             format!("{name} is no longer at {to}: the update was reverted")
         }
@@ -55,7 +57,7 @@ pub fn contradiction_note(step: &Step, state: StepState) -> String {
     }
 }
 
-/// Returns whether an order does more than end the change.
+/// True if the command would do more than end the change.
 pub fn has_effect(order: OperatorCommand, offered: CommandContext<'_>) -> bool {
     match order {
         OperatorCommand::Continue => {
@@ -78,7 +80,7 @@ fn unanswered_failure(CommandContext { plan, progress, history, .. }: CommandCon
     plan.steps.get(*ticket.unanswered_failures(plan).first()?)
 }
 
-/// Describes what an order would do.
+/// Describes what the command would do, such as `set n1, n2 to 1.6`.
 pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
@@ -98,7 +100,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
         }
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);
-            // Of several edits of a node, the last one stays.
+            // If a node has several edits, only the last one determines the result.
             steps.reverse();
             let mut steps = once(steps);
             steps.reverse();
@@ -140,7 +142,8 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     }
 }
 
-/// Returns the steps that a change would bring to their targets, and what it does at a service that another tool changed.
+/// Returns the steps that continuing would apply, and a description of what happens on reaching a service that another
+/// tool changed.
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
@@ -151,7 +154,7 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
         let name = left[first].1.short_name();
         let mut later = String::new();
         if plan.is_rollback() {
-            // A rollback passes that service, and comes back to it at its end.
+            // A rollback skips that service, and comes back to it at the end.
             left.retain(|(at, _)| !stops(*at));
         } else {
             let names: Vec<String> = left.drain(first..).skip(1).map(|(_, step)| step.short_name()).collect();
@@ -173,7 +176,8 @@ fn once(mut steps: Vec<&Step>) -> Vec<&Step> {
     steps
 }
 
-/// Describes steps that move, grouped by image or other value: `set n2, n3 to 1.6@ab12 (ran at least 9d)`.
+/// Describes applying or rolling back `steps`, grouped by target value, such as
+/// `set n2, n3 to 1.6@ab12 (ran at least 9d)`.
 fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) -> String {
     let is_forward = direction == Direction::Forward;
     if steps.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
@@ -185,7 +189,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
         };
     }
     let verb = if is_forward { "set" } else { "roll back" };
-    // A redeploy keeps the image, and its way back restarts the tasks once more.
+    // A redeploy keeps the image, so its rollback restarts the tasks once more.
     let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::only_restarts);
     let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
@@ -226,7 +230,8 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     moves.into_iter().chain(restarts).collect::<Vec<_>>().join(", and ")
 }
 
-/// Describes what a step that restores parts gives its service: `the earlier environment DB_URL`. `None` for any other step.
+/// Describes the target of a step that restores or rewrites parts, such as `the earlier environment DB_URL`; `None` for
+/// any other step.
 fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
     if step.rewrite.is_some() {
         return Some(if direction == Direction::Forward { "the new spec" } else { "the previous spec" }.to_owned());
@@ -240,8 +245,11 @@ fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
     })
 }
 
-/// Describes how an image fared in a service, by the changes before number `before` that deployed it: `ran at least 9d`,
-/// `failed 03:12`. The newest of them decides. Returns `None` if that is not known.
+/// Describes the track record of `image` in a service, such as `ran at least 9d` or `failed 03:12`; `None` if it is not
+/// known.
+///
+/// The record comes from the changes before number `before` that deployed the image. The newest of those changes
+/// decides.
 fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, offset: i32) -> Option<String> {
     let (mut until, mut ran): (Option<Time>, Option<Duration>) = (None, None);
     for entry in history.newest_first() {
@@ -263,7 +271,8 @@ fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, 
             until = entry.ticket.created.or(until);
         }
     }
-    // It may have run before the first change that the journal still has, or by the hand of another tool.
+    // "At least", because the image may also have run before the journal's oldest change, or been deployed by another
+    // tool.
     ran.map(|ran| format!("ran at least {}", age(ran)))
 }
 
@@ -345,7 +354,7 @@ mod tests {
             ("dp", &[], &[1], ["set n2 to 6", "roll back n1 to 5 (was failing)"]),
             ("d-", &[], &[0], ["set n2 to 6", "end the change: nothing has the new image"]),
             ("U-", &[], &[0], ["set n2 to 6", "keep every service as is, and end the change"]),
-            // Another tool made the update: the change passes that service.
+            // Another tool made the update, so the change skips that service.
             ("--", &[0], &[0], ["set n1, n2 to 6", "keep every service as is, and end the change"]),
         ] {
             let mut progress = Progress::new(2);

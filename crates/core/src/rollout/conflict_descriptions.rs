@@ -1,10 +1,9 @@
-//! Conflicts with other tools that change a service during its update: what they did, and who they likely
-//! are.
+//! Describes what another tool did to a service or node during its update, and which tool that likely was.
 
 use crate::plan::{NodeStep, counted_replicas};
 use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
-/// Says that another tool changed a service and left its image.
+/// The message for when another tool changed a service's spec but kept its image.
 pub const OTHER_REVISION: &str = "another tool changed the service's spec";
 
 /// Describes what another tool did to a service whose edited fields hold neither the original nor the
@@ -44,11 +43,12 @@ pub fn replicas_set(service: &Service) -> String {
     }
 }
 
-/// Describes what another tool did to the other parts of a service that is at its target. Set
-/// `engine_goes_back` if the service's update policy would roll back automatically.
+/// Describes another tool's edits of other fields in a service that has the step's new values. Set `engine_goes_back`
+/// if the service's update policy would roll back automatically.
 pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
     let parts = match service.previous_differs.as_slice() {
-        // That is what a hold's own posts change, and they have replaced the spec before the edit.
+        // pinnace's own posts for a canary hold change this field, and they have overwritten the spec from before the
+        // edit.
         [only] if only.path == "/UpdateConfig" => String::new(),
         [] => String::new(),
         parts => {

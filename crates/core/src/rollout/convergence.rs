@@ -1,4 +1,4 @@
-//! The judgement on a step that is being watched.
+//! The verdict on a running step, from one observation of its service or node.
 
 use crate::change::Wait;
 use crate::text::Problem;
@@ -6,15 +6,15 @@ use crate::text::Problem;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Convergence {
     Pending(Wait),
-    /// All desired tasks run the target, and no old task is left.
+    /// All desired tasks run the new spec, and no old task is left.
     Converged,
-    /// A new task failed, or the engine paused the update. `sequel` says what the engine did then.
+    /// A new task failed, or Docker paused the update. `sequel` describes what Docker did next.
     Failed {
         cause: Problem,
         sequel: Option<&'static str>,
     },
-    /// The engine paused the update because an engine ended a task by itself, or a one-shot completed. Neither speaks
-    /// against the target: the update can go on.
+    /// Docker paused the update because a daemon ended a task on its own, or a one-off service completed. Neither is a
+    /// fault of the new spec, so the update can be resumed.
     PausedWithoutFault(Problem),
     RolledBackByEngine(Problem),
     /// Another tool changed the service or the node.

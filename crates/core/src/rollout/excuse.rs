@@ -1,5 +1,10 @@
-//! Which crashes a deploy waits out. Under plain Docker, tasks crash and restart until what they need is there, and such a release
-//! is a good one. Any other crash fails its step at once.
+//! Decides which crashes a deploy waits out. No other module makes this decision.
+//!
+//! With plain Docker, tasks crash and restart until their dependencies are up, and such a deploy is still a good one.
+//! So a crash is *excused* if it may be due to another step that was not ready, which `parts.rs` determines. Any other
+//! crash fails its step at once.
+//!
+//! Start at [`Crash::excuse`].
 
 use std::time::Duration;
 
@@ -14,30 +19,32 @@ use crate::swarm::{ServiceMode, Task};
 use crate::time::span;
 use crate::timeline::limits::DEFAULT_WAIT;
 
-/// A failed task of a step.
+/// A step's failed task, with the context that is needed to decide whether to wait for a retry.
 #[derive(Clone, Copy)]
 pub struct Crash<'a> {
     pub parts: Parts<'a>,
     pub step: &'a Step,
     pub look: &'a ServiceObservation<'a>,
     pub task: &'a Task,
-    /// `None` if its log is empty or was not read.
+    /// What the task's last log lines indicate; `None` if the log is empty or was not read.
     pub last_words: Option<&'a LastWords>,
-    /// How much of the stuck time is used up.
+    /// How much of the `--stuck` time has passed.
     pub waited: Duration,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Excuse {
-    /// Docker tries the job again.
+    /// The task belongs to a job that Docker will retry.
     Retry,
-    /// The step with this index is not ready, or may not be.
+    /// The task may depend on the step at index `at`, which was not ready (`is_certain`) or may not have been.
     Part { at: usize, is_certain: bool },
-    /// Its node could not start it. That happens while a node removes a network whose last task has just ended (seen on 28.5).
+    /// The node could not start the task. That happens while a node removes a network whose last task has just ended
+    /// (seen on Docker 28.5).
     Node,
-    /// The same for a job that Docker does not retry. Nothing of it has run, so it can be started again.
+    /// The node could not start a job that Docker does not retry. The job has not run at all, so pinnace can start it
+    /// again.
     Restart,
-    /// A new service replaces nothing that worked, so a few more tries cost nothing.
+    /// The service is new and replaces nothing that worked, so a few more attempts cost nothing.
     FirstTries,
 }
 
@@ -63,10 +70,10 @@ impl Excuse {
     }
 }
 
-/// What a task ended of, as far as it matters here.
+/// What a crashed task complained about, as far as that shows whether another service could be the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Complaint {
-    /// No other service can be the cause.
+    /// The failure is the task's own: no other service can be the cause.
     Own,
     Password,
     Peer,
@@ -74,7 +81,10 @@ enum Complaint {
     Other,
 }
 
-/// The table of crashes: returns whether a task waits for one part. `is_used` is set if its spec names that part.
+/// True if a crash with this complaint may be due to another step with this readiness.
+///
+/// `is_job` is true if the other step is a job, and `is_used` if the crashed task's spec names the other step's
+/// service.
 fn waits(complaint: Complaint, readiness: Readiness, is_job: bool, is_used: bool) -> bool {
     match (complaint, readiness) {
         (Complaint::Own, _) | (_, Readiness::Ready) => false,
@@ -107,20 +117,22 @@ impl Crash<'_> {
         self.waited < self.parts.stuck
     }
 
-    /// A start-first update keeps the old tasks only until it ends, even if no new one works. Unless Docker halts it, a wait costs
-    /// those tasks, and so needs a sign that the task depends on the part.
+    /// True if waiting out the crash could take the service down.
+    ///
+    /// A start-first update removes the old tasks when it ends, even if no new task works, unless Docker halts the
+    /// update. Waiting then needs evidence that the task depends on the other step.
     fn risks_outage(&self) -> bool {
         let policy = &self.look.service.policy;
         policy.start_first && !policy.halts_on_failure() && self.look.old().is_some()
     }
 
-    /// Finds the likeliest of the parts that it may wait for.
+    /// Finds the step that the crashed task is most likely waiting for.
     fn missing_part(&self) -> Option<Excuse> {
         let (complaint, created) = (Complaint::of(self.task, self.last_words), self.task.created?);
         let mut found = Vec::new();
         for (at, other) in self.parts.plan.active() {
             let (readiness, is_used) = (self.parts.readiness(at, self.step, created), self.step.needs(other));
-            // A job takes as long as it takes.
+            // The `--stuck` time does not apply while a job is still running.
             let has_time = self.has_time() || (other.is_job() && self.parts.progress.state(at).is_open());
             let counts_as = if self.risks_outage() { readiness.min(Readiness::MayBeStarting) } else { readiness };
             if has_time && waits(complaint, counts_as, other.is_job(), is_used) {
@@ -143,7 +155,7 @@ impl Complaint {
     fn of(task: &Task, last_words: Option<&LastWords>) -> Self {
         let has_run = matches!(task.reason(), Reason::Exited | Reason::Unhealthy) || task.error.is_empty();
         let lacks_command = matches!(task.exit_code, Some(126 | 127));
-        // Only the engine of its node knows that this was for its memory, but no peer kills a task.
+        // Only the node's daemon knows whether the kill was for lack of memory, but no other service kills a task.
         let was_killed = task.exit_code == Some(137) && !task.was_unhealthy();
         if !has_run || lacks_command || was_killed || reports_out_of_memory(&task.error) {
             return Self::Own;
@@ -168,7 +180,8 @@ mod tests {
     #[test]
     fn the_table_of_crashes() {
         use Readiness::{MayBeStarting, MayMigrate, Ready, Starting};
-        // Whether it waits for: a job, a server with a check, one without that it uses, one that it does not, one that is to come.
+        // The columns: a job, a service with a health check, a used and an unused service without one, and a service
+        // that is still to come.
         let parts = [
             (Starting, true, false),
             (Starting, false, false),

@@ -1,4 +1,4 @@
-//! Edits by other tools of services and nodes that no step of a change is updating: before a step begins, and after it ended.
+//! Detects edits by other tools to a change's services and nodes, before their step begins or after it has ended.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,14 @@ use crate::plan::{Direction, EditedObject, HeldValues, Plan, PlanKind, Step, Ste
 use crate::time::SwarmTime;
 use crate::world::World;
 
-/// Returns the steps whose services or nodes another tool changed, before they began or after they ended; none without the
-/// plan.
+/// Returns the indexes of the steps whose service or node another tool changed, before the step began or after it
+/// ended. Empty if `plan` is `None`.
 pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan.filter(|_| progress.seq > 0) else { return BTreeSet::new() };
     let mut later = world.history(&plan.group).newest_first().take_while(|entry| entry.ticket.seq > progress.seq);
     let is_external =
         |entry: &ChangeEntry| entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::ExternalDeploy);
-    // What a later change of pinnace set is no edit by another tool.
+    // A value that a later pinnace change has set is not an edit by another tool.
     if !later.all(is_external) {
         return BTreeSet::new();
     }
@@ -30,8 +30,10 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
     plan.active().filter(|(at, planned)| is_edited(*at, planned)).map(|(at, _)| at).collect()
 }
 
-/// Returns the steps whose services or nodes have the other value than the journal says, in a change that nobody carries out:
-/// an update that was not carried out or was reversed, or one that another tool made.
+/// Returns the indexes of the steps whose service or node contradicts the journal, in a change that no process is
+/// applying.
+///
+/// For example, an update was never carried out or was reverted, or another tool made the update.
 pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan else { return BTreeSet::new() };
     let claimed = claimed(plan, progress, world);
@@ -52,25 +54,27 @@ fn is_after_claim(written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> boo
     written.zip(claimed).is_some_and(|(written, claimed)| written > claimed)
 }
 
-/// Returns whether an object has the other value of a step than its state says.
+/// True if the value that a service or node has (`held`) is the opposite of what the step's `state` implies.
 fn contradicts(state: StepState, held: HeldValues, written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {
     let is_other = match state {
         StepState::Untouched | StepState::RolledBack => held.after && !held.before,
         StepState::Updating | StepState::Done | StepState::Failed => held.before && !held.after,
         StepState::RollingBack | StepState::Superseded => false,
     };
-    // The earlier value of a finished step can be that of an observation from before the change.
+    // A finished step can still show its old value if the observation is from before the change.
     let is_finished = matches!(state, StepState::Done | StepState::Failed);
     is_other && (!is_finished || is_after_claim(written, claimed))
 }
 
-/// Returns whether the object of a step has the value that the step leads to, or that of a later step which was begun.
+/// True if `object` has the step's new value, or the new value of a later step that has begun.
 pub fn has_target(plan: &Plan, progress: &Progress, step: usize, object: EditedObject<'_>) -> bool {
     compare(plan, progress, step, object).after
 }
 
-/// Returns whether an object has an earlier value than that of a step, and whether it has the new one. Several steps can have
-/// one target: a node that is drained with others is paused first.
+/// Checks whether `object` has a value from before the step at `at`, and whether it has the new value.
+///
+/// All steps on the same object are considered. For example, a node that is drained together with others is paused
+/// first.
 fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>) -> HeldValues {
     let Some(planned) = plan.steps.get(at) else { return HeldValues::default() };
     let held = || {
@@ -84,8 +88,8 @@ fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>
     }
 }
 
-/// Returns whether another tool changed a step's object: since the plan was made if the step has not begun, else since it
-/// ended. `object` may be a little older than `unit`.
+/// True if another tool changed a step's service or node: since planning if the step has not begun, and otherwise since
+/// the step ended. `object` may be slightly older than `unit`.
 fn is_edited_by_others(
     (planned, unit): (&Step, &StepProgress),
     object: EditedObject<'_>,
@@ -94,11 +98,11 @@ fn is_edited_by_others(
 ) -> bool {
     let (is_expected, is_reverse) = match unit.state {
         StepState::Untouched => {
-            // The control plane writes whole specs, also of db nodes whose turn has not come.
+            // The control plane writes whole specs, even for db nodes whose turn has not come.
             return !is_before
                 || (planned.via().is_none() && planned.spec().is_some_and(|spec| spec.rest != object.rest()));
         }
-        // Its rollback gave it the old value, and failed then.
+        // The step's rollback restored the old value before it failed.
         StepState::Failed if unit.direction == Direction::Back => (is_before, is_after),
         StepState::Done | StepState::Failed => (is_after, is_before),
         StepState::RolledBack => (is_before, is_after),
@@ -111,10 +115,10 @@ fn is_edited_by_others(
     if !is_reverse {
         return true;
     }
-    // The other value of the step can be that of an observation from before its update.
+    // The opposite value may come from an observation made before the step's update.
     match unit.posted_at {
         Some(index) => object.index() > index,
-        // The control plane makes the update, at an index that is not known here.
+        // The control plane posted the update, so its version index is not known here.
         None => planned.via().is_some() && unit.ended.is_some() && is_after_claim(object.written(), claimed),
     }
 }
@@ -133,7 +137,7 @@ mod tests {
         serde_json::from_value(plan).unwrap()
     }
 
-    /// Returns the plan of one service, and its unit's progress.
+    /// Returns a plan for one service, and the plan's progress.
     fn planned() -> (Plan, Progress) {
         let planned = serde_json::json!({"service": "api", "service_id": "api-id", "member": "api", "node": "",
             "action": "new", "from": {"image": "r/api:1", "digest": null}, "to": {"image": "r/api:2", "digest": null},

@@ -1,8 +1,8 @@
-//! The judgement of a step's rollout by spec and tasks; the engine's update state alone is never trusted.
+//! Judges the rollout of an image step from the service's spec and tasks. Start at [`assess_image`].
 //!
-//! The engine reports `completed` during a crash loop, stays at `updating` for ever if a task cannot be
-//! scheduled, and reports nothing at all after an update that changes no task. It also counts tasks as
-//! running on nodes that do not respond.
+//! Docker's update state alone is never trusted. Docker reports `completed` during a crash loop, stays at `updating`
+//! for ever if a task cannot be scheduled, and reports nothing at all after an update that changes no task. Docker also
+//! counts tasks as running on nodes that do not respond.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::timeline::limits::SLACK;
 
 const STILL_NEW: &str = "Docker finished its rollback, but the new image is still in the spec";
 
-/// Judges the rollout of a step from one observation.
+/// Judges from one observation whether an image step is done, still in progress, failed, or superseded by another tool.
 pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
     let service = look.service;
     let state = service.update.as_ref().map(|update| &update.state);
@@ -26,7 +26,7 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
         Some(UpdateState::RollbackStarted | UpdateState::RollbackCompleted | UpdateState::RollbackPaused)
     );
     match look.spot {
-        // Its next run may be a day away.
+        // The next run of a periodic service may be a day away, so do not wait for it.
         EditedFieldsState::Target if look.setting.planned == Some(Workload::Periodic) => Convergence::Converged,
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
@@ -49,13 +49,15 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
     }
 }
 
-/// Judges a rollout in which `crash` and others were excused. The engine may have paused for them, and goes on only when it is told
-/// to: that is once the new tasks have stayed up for `settle`.
+/// Judges a rollout whose crashes, such as `crash`, the deploy is waiting out.
+///
+/// Docker may have paused the update for those crashes, and resumes only when told to. The verdict allows that once the
+/// new tasks have stayed up for `settle`.
 pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: Duration) -> Convergence {
     let is_paused = look.spot == EditedFieldsState::Target && look.service.is_rollout_paused();
     if !is_paused || look.failure().is_some() || look.has_run_to_its_end() {
         return match assess_image(look) {
-            // That is the restart delay.
+            // No task is up because Docker is waiting out the restart delay.
             Convergence::Pending(Wait::Tasks { up: 0, next: None | Some(NextTask::AfterOldTask), .. }) => {
                 Convergence::Pending(Wait::Recovery)
             }
@@ -69,7 +71,9 @@ pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: D
     }
 }
 
-/// Judges the first tasks of a held rollout, by what they run alone: the engine's state is `updating`, or gone after a fence.
+/// Judges the canary of a held rollout, which consists of `tasks` tasks, from the tasks alone.
+///
+/// Docker's update state is no help: it stays `updating`, or is cleared when a takeover posts the spec again.
 pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Convergence {
     let up = look.up().len() as u64;
     let wanted = look.wanted().map_or(tasks, |wanted| wanted.min(tasks));
@@ -82,8 +86,7 @@ pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Convergence {
     }
 }
 
-/// Judges a step whose spec is the target: by its tasks, and by the engine's update state where that
-/// reports a stop.
+/// Judges a step whose service has the new spec. The tasks decide, unless Docker reports a pause or a rollback.
 fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Convergence {
     let stops = look.service.policy.on_failure == FailureAction::Rollback && look.may_be_rolling();
     let lying = state == Some(&UpdateState::RollbackCompleted) && look.direction == Direction::Forward;
@@ -112,8 +115,10 @@ fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Conver
     }
 }
 
-/// Judges an update that the engine paused for a cause that is no fault of the target. The engine ignores a write of the
-/// same spec until the tasks it has made run and their monitor period is over (seen on 28.5).
+/// Judges an update that Docker paused for a reason that is not the new spec's fault.
+///
+/// The update cannot be resumed at once. Docker ignores a write of the same spec until the new tasks run and their
+/// monitor period is over (seen on Docker 28.5).
 fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Convergence {
     let starts = |task: &Task| {
         look.is_fresh(task) && task.desired <= TaskState::Running && !matches!(task.state, TaskState::Running)
@@ -125,8 +130,10 @@ fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Conver
     Convergence::PausedWithoutFault(cause)
 }
 
-/// Returns what a step without a failed task waits for. It has converged when all desired tasks are new and run on
-/// responding nodes, no old task is left, and the engine has finished.
+/// Returns what a step without a failed task is still waiting for.
+///
+/// `None` means that the step has converged: all desired tasks are new and run on responding nodes, no old task is
+/// left, and Docker has finished.
 fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Option<Wait> {
     let Some(wanted) = look.wanted() else { return Some(Wait::NoNodeTakesTasks) };
     let timeline = look.timeline();
@@ -154,7 +161,7 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
         return job;
     }
     let policy = &look.service.policy;
-    // The engine judges a task of the last batch that ended only after the delay.
+    // Docker reacts to an exited task of the last batch only after the update delay.
     let may_roll_back = policy.on_failure == FailureAction::Rollback
         && !policy.delay.is_zero()
         && look.completed().chain(look.interrupted()).next().is_some();
@@ -164,12 +171,12 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
     (look.steady < watch_time(policy)).then_some(Wait::MonitorPeriod)
 }
 
-/// Judges an update that the engine paused because `task` completed, while other slots have not run the target yet.
+/// Judges an update that Docker paused because `task` completed, while other slots have not run the new spec yet.
 fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Convergence {
     let cause = look.describe(task);
-    // A continued rollback of the engine is an update, which it would roll back.
+    // Resuming Docker's own rollback counts as an update, which Docker would roll back in turn.
     let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
-    // Old tasks that still run may be servers, which would all end.
+    // Old tasks that still run may be long-running, and resuming would end them all.
     if look.old().is_some() || must_stay {
         return Convergence::Failed { cause, sequel: Some("Docker paused the update") };
     }
@@ -373,7 +380,7 @@ mod tests {
         assert!(lying.fails().contains("the new image is still in the spec"));
         let lying = auto(Some(UpdateState::RollbackCompleted), Vec::new()).with(|scene| scene.since = None);
         assert!(lying.fails().contains("still in the spec"));
-        // On the way back, this is how the engine's own rollback ends when all is well.
+        // During a rollback, this is how Docker's own rollback ends when all is well.
         let returned = auto(Some(UpdateState::RollbackCompleted), up()).with(|scene| scene.direction = Direction::Back);
         assert_eq!(returned.verdict(), Convergence::Converged);
     }

@@ -1,4 +1,18 @@
-//! What the swarm shows of a running change: whether a step is done, why it failed, and what other tools did meanwhile.
+//! Judges one running step from what the swarm shows: whether the step is done, why it failed, and what other tools did
+//! meanwhile.
+//!
+//! Each `assess_*` function takes one observation of a service or node and its tasks, and returns a [`Convergence`].
+//! This module does not order steps or decide what follows a failure; `change` does that.
+//!
+//! Start at [`assess_image`] and [`ServiceObservation`].
+//!
+//! - `image`, `scale`, `node` and `unchanged`: the verdict for each kind of step.
+//! - `verification`: whether a site responds after a deploy.
+//! - `excuse` and `parts`: which crashes a deploy waits out.
+//! - `pull_diagnosis`: why a node could not pull an image.
+//! - `external_edits` and `conflict_descriptions`: what other tools changed.
+//! - `choice_descriptions`: what each of the operator's commands would do.
+//! - `awaited` and `start`: deploys that another tool made, for `pinnace wait`.
 
 pub mod awaited;
 mod choice_descriptions;

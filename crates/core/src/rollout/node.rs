@@ -1,8 +1,8 @@
-//! The judgement of a step that changes a node, by the node and by the tasks that have to leave it.
+//! Judges a step that changes a node, from the node and from the tasks that must leave it. Start at [`assess_node`].
 //!
-//! A drain is over when nothing that has to leave is left on the node, and every task that the plan expected elsewhere
-//! runs there. What the plan called lost or stranded is not waited for. An edit of labels waits likewise, and also for the tasks
-//! that are to start on the node.
+//! A drain is done when all tasks that must leave have stopped, and every task that the plan expected on another node
+//! runs there. Tasks that the plan predicted to be lost or stranded are not waited for. An edit of labels waits in the
+//! same way, and also for the tasks that should start on the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,27 +12,27 @@ use crate::rollout::{Convergence, EditedFieldsState, node_overtaken};
 use crate::swarm::{Node, NodeId, NodeState, Service, ServiceId, ServiceMode, Task, TaskState};
 use crate::text::join_names;
 
-/// One observation of a step's node, with the context to judge it.
+/// One observation of a step's node, with the context that is needed to judge the step.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeObservation<'a> {
-    /// The node as last read.
     pub node: &'a Node,
-    /// The step, with the predicted fates of the node's tasks.
+    /// The step, including its forecast for the node's tasks.
     pub step: &'a NodeStep,
     pub direction: Direction,
     pub spot: EditedFieldsState,
     pub nodes: &'a BTreeMap<NodeId, Node>,
-    /// All stored tasks of the node.
+    /// All tasks that Docker lists for the node, including past tasks.
     pub on_it: &'a [Task],
-    /// The names of the services of these tasks, by id.
+    /// The names of the services that have tasks on the node, by service id.
     pub names: &'a BTreeMap<ServiceId, String>,
-    /// The services whose tasks have to move, by id, as far as they still exist.
+    /// The services whose tasks must move, by id. Services that were removed meanwhile are absent.
     pub services: &'a BTreeMap<ServiceId, Service>,
-    /// The tasks of these services that should run, and the past ones of those that do not run yet.
+    /// The tasks of `services` that should be running, plus the past tasks of services whose replacements do not run
+    /// yet.
     pub moved: &'a [Task],
 }
 
-/// Judges a step that changes a node from one observation.
+/// Judges from one observation whether a step on a node is done, still in progress, or superseded by another tool.
 pub fn assess_node(look: &NodeObservation<'_>) -> Convergence {
     if look.spot != EditedFieldsState::Target {
         return Convergence::Superseded { what: node_overtaken(look.node, look.step) };
@@ -89,29 +89,32 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Convergence {
     })
 }
 
-/// Returns whether a task is expected on the step's own node, or on another one. A pending replica may find any node.
+/// True if the forecast expects the task on a given node. `is_own` is true for the step's own node, and false for any
+/// other. A pending replica may start on any node.
 fn is_destination(forecast: &TaskForecast, is_own: bool) -> bool {
     if forecast.fate == TaskFate::Starts { is_own || forecast.slot.is_some() } else { !is_own }
 }
 
 impl<'a> NodeObservation<'a> {
-    /// Returns what is done with the node in this direction; `None` if it is not known.
+    /// Returns the action that is being applied to the node in the current direction; `None` if the action is not
+    /// known.
     fn action(&self) -> Option<NodeAction> {
         self.step.sets(self.direction)
     }
 
-    /// Returns whether any tasks have to leave the node, or to start on it.
+    /// True if any tasks must leave the node, or start on it.
     pub fn moves_tasks(&self) -> bool {
         self.is_drain()
             || (self.direction == Direction::Forward && self.step.edits_labels() && !self.step.tasks.is_empty())
     }
 
-    /// Returns whether all tasks have to leave the node.
+    /// True if the node is being drained, so all tasks must leave it.
     pub fn is_drain(&self) -> bool {
         self.direction == Direction::Forward && self.action() == Some(NodeAction::Drain)
     }
 
-    /// Returns the tasks that still have to stop on the node. On a node that does not respond, nobody knows.
+    /// Returns the tasks that still have to stop on the node. Empty if the node does not respond, because the state of
+    /// its tasks is then unknown.
     fn leaving(&self) -> Vec<&'a Task> {
         // A task that still waits for its start (desired `ready`) runs nothing.
         let stays = |task: &&Task| matches!(task.desired, TaskState::Complete | TaskState::Ready);
@@ -127,13 +130,13 @@ impl<'a> NodeObservation<'a> {
             .collect()
     }
 
-    /// Returns the forecasts of tasks that have to run elsewhere; not of services that were removed meanwhile.
+    /// Returns the forecasts of the tasks that the step waits for, except for services that were removed meanwhile.
     fn expected(&self) -> impl Iterator<Item = &'a TaskForecast> {
         let services = self.services;
         self.step.tasks.iter().filter(|task| task.has_to_move() && services.contains_key(&task.service_id))
     }
 
-    /// Returns the tasks of a forecast's service that run where it expects them, on nodes that respond.
+    /// Returns the running tasks of the forecast's service that are on an expected node, if that node responds.
     fn arrived(&self, forecast: &TaskForecast) -> impl Iterator<Item = &'a Task> {
         let (own, nodes) = (&self.node.id, self.nodes);
         let responds = move |task: &&Task| {
@@ -145,7 +148,8 @@ impl<'a> NodeObservation<'a> {
         self.moved.iter().filter(move |task| task.service == forecast.service_id).filter(runs).filter(responds)
     }
 
-    /// Returns the tasks that have to run elsewhere and do not, each with the newest task of its slot.
+    /// Returns the forecasts whose replacement task does not run yet, each with the task of its slot that best explains
+    /// why.
     fn missing(&self) -> Vec<(&'a TaskForecast, Option<&'a Task>)> {
         let is_missing = |forecast: &&TaskForecast| {
             // After another tool scaled the service down, the slot may not exist any more.
@@ -167,7 +171,7 @@ impl<'a> NodeObservation<'a> {
             });
             (
                 forecast,
-                // One that failed says more than the next try.
+                // A failed task explains more than the retry that follows it.
                 of_slot.max_by_key(|task| {
                     (task.failed(), task.desired <= TaskState::Running && !task.error.is_empty(), task.created)
                 }),
@@ -183,7 +187,7 @@ impl<'a> NodeObservation<'a> {
         self.expected().filter(is_missing).map(newest).filter(|missing| !is_planned(missing)).collect()
     }
 
-    /// Returns the ids of the successors that run.
+    /// Returns the ids of the replacement tasks that are running.
     pub fn up(&self) -> Vec<&'a str> {
         self.running_successors().into_iter().map(|task| task.id.as_str()).collect()
     }
@@ -193,7 +197,7 @@ impl<'a> NodeObservation<'a> {
         self.expected().filter_map(successor).collect()
     }
 
-    /// Returns the ids of the services of which tasks do not run elsewhere yet.
+    /// Returns the ids of the services whose replacement tasks do not all run yet.
     pub fn missing_services(&self) -> Vec<ServiceId> {
         let ids: BTreeSet<&ServiceId> = self.missing().iter().map(|(forecast, _)| &forecast.service_id).collect();
         ids.into_iter().cloned().collect()
@@ -234,7 +238,8 @@ impl<'a> NodeObservation<'a> {
         format!("no Swarm task is left on the node{but}; {OUTSIDE}")
     }
 
-    /// Returns the tasks to show: those that still stop on the node, then their successors, with the running ones last.
+    /// Returns the tasks to show: first the tasks that are still stopping on the node, then their replacements, with
+    /// the running replacements last.
     pub fn lines(&self) -> Vec<TaskLine> {
         let awaited = self.missing().into_iter().filter_map(|(_, successor)| successor);
         let successors = awaited.chain(self.running_successors());
@@ -375,7 +380,7 @@ mod tests {
                 with(&[("pg", 1, "", Pending, Running, "no suitable node"), ("api", 9, "a", Running, Complete, "")]),
                 None,
             ),
-            // A global task that found no room on its node: the engine keeps it in this state.
+            // A global task that found no room on its node. Docker keeps the task in this state.
             (with(&[("pg", 1, "a", Pending, Shutdown, "1 node not available for new tasks")]), None),
             (
                 with(&[("pg", 1, "a", Running, Shutdown, "")]),

@@ -1,4 +1,6 @@
-//! How far the other parts of a deploy had come when a task was made that then crashed.
+//! Determines how ready the other steps of a deploy were when a task was created that later crashed.
+//!
+//! `excuse.rs` uses the answer to decide whether the task may only have been waiting for a dependency.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,23 +11,26 @@ use crate::reference::ImageRef;
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// The steps whose crashes were excused, each with the step that it waits for, if any.
+/// Maps the index of each step whose crashes are being waited out to the index of the step that it is waiting for, if
+/// any.
 pub type CrashedSteps = BTreeMap<usize, Option<usize>>;
 
-/// The most certain comes last.
+/// How ready another step's service was when a task was created. The later the variant, the more certain it is that the
+/// task had to wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Readiness {
-    /// Nothing more is to be expected of it.
+    /// The other service was ready, or waiting for it would not help.
     Ready,
-    /// It has the same program and has not begun, so its start may bring a migration.
+    /// The other service uses the same image repository and its step has not begun, so its start may still run a
+    /// migration.
     MayMigrate,
-    /// Nothing shows when it is ready.
+    /// The other service may have been starting, and has no health check that shows when it is ready.
     MayBeStarting,
-    /// Its health check or its job is not done.
+    /// The other service had not passed its health check, or is a job that had not completed.
     Starting,
 }
 
-/// A running deploy.
+/// The state of a running deploy, from which the readiness of each step is determined.
 #[derive(Clone, Copy)]
 pub struct Parts<'a> {
     pub plan: &'a Plan,
@@ -35,18 +40,18 @@ pub struct Parts<'a> {
 }
 
 impl Parts<'_> {
-    /// Returns what the step with this index was, to a task of `own` that was `created` then.
+    /// Returns how ready the step at `at` was at the time `created`, from the viewpoint of a task of the step `own`.
     pub(super) fn readiness(&self, at: usize, own: &Step, created: Time) -> Readiness {
         let other = &self.plan.steps[at];
         if other.name == own.name || !other.disturbs() || other.removes_service() {
             return Readiness::Ready;
         }
-        // One that only crashed for want of a part which is ready by now has started anew.
+        // A service that crashed only for lack of a dependency counts as starting again once that dependency is ready.
         let is_waiting =
             |awaited: &Option<usize>| awaited.is_none_or(|part| self.of_begun(part, created) != Readiness::Ready);
         match self.progress.state(at) {
             StepState::Untouched => self.of_later(other, own),
-            // Docker's retries of a job have a limit of their own.
+            // Docker's retries of a job have their own limit.
             _ if !other.is_job() && self.crashed.get(&at).is_some_and(is_waiting) => Readiness::Ready,
             _ if other.watches_client() => self.of_later(other, own),
             StepState::Updating | StepState::Done => self.of_begun(at, created),
@@ -69,13 +74,16 @@ impl Parts<'_> {
         }
     }
 
-    /// A service lets a later step begin if it may need that. Only a new one does so for a job, which may test the others.
+    /// Returns the readiness of the step `other`, which comes after `own` in the plan.
+    ///
+    /// A service lets a later step begin early if it may depend on that step. Only a new service does so for a job,
+    /// because a job may test the other services.
     fn of_later(&self, other: &Step, own: &Step) -> Readiness {
         let is_job_left =
             self.plan.active().any(|(at, step)| step.is_job() && self.progress.state(at) == StepState::Untouched);
         let lets_all_begin = own.creates_service() && !own.expects.precedes_job;
         if other.watches_client() {
-            // It is unchanged, and restarts with what it uses.
+            // The client is unchanged, but restarts when its own dependencies do.
             if own.needs(other) { Readiness::MayBeStarting } else { Readiness::Ready }
         } else if lets_all_begin && other.provides() {
             if other.is_job() { Readiness::Starting } else { Readiness::MayBeStarting }

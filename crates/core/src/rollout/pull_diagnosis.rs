@@ -1,8 +1,8 @@
-//! The diagnosis of a failed image pull on a node.
+//! Finds out why a node failed to pull an image.
 //!
-//! Most engines report every such failure as `No such image`: a missing tag, credentials, a name, a
-//! certificate, a platform. Two look-ups distinguish most of them: one with the operator's credentials, and
-//! one by the engine without any.
+//! Most Docker versions report every such failure as `No such image`, whether the cause is a missing tag, credentials,
+//! a name, a certificate or a platform. Two lookups distinguish most causes: one with the operator's credentials, and
+//! one by the Docker daemon without any.
 
 use crate::image::refusal;
 use crate::image::registry::{Fact, LookupError, ResolvedImage};
@@ -10,16 +10,16 @@ use crate::reference::{ImageRef, Platform};
 use crate::text::command::{Command, Flag};
 use crate::text::{Hint, Problem};
 
-/// The look-ups of an image that a diagnosis is based on.
+/// The results of looking up an image with and without registry credentials.
 #[derive(Clone, Debug)]
 pub struct ImageLookups {
-    /// The result with the operator's credentials, from the registry or else from the engine.
+    /// The result with the operator's credentials, from the registry or else from the Docker daemon.
     pub ours: Fact<ResolvedImage>,
-    /// The engine's result without credentials; unknown if the engine was not asked.
+    /// The Docker daemon's result without credentials; unknown if the daemon was not asked.
     pub bare: Fact<ResolvedImage>,
 }
 
-/// The node that the task was assigned to.
+/// The node on which the pull failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AssignedNode {
     /// The node's host name.
@@ -28,7 +28,8 @@ pub struct AssignedNode {
     pub platform: Option<Platform>,
 }
 
-/// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
+/// Returns the advice to send new registry credentials. Docker keeps a service's credentials even after they expire, so
+/// `docker login` alone changes nothing.
 fn send_credentials(scaled: Option<&str>) -> Hint {
     match scaled {
         Some(name) => {
@@ -43,8 +44,9 @@ fn send_credentials(scaled: Option<&str>) -> Hint {
     }
 }
 
-/// Returns the likely cause and its remediation; `None` if nothing is known about the image. `scaled` names a service that is only
-/// scaled, which sends no login.
+/// Returns the likely cause of a failed pull, with advice; `None` if nothing is known about the image.
+///
+/// `scaled` is the service's name if the step only scales the service, because scaling sends no registry credentials.
 pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode, scaled: Option<&str>) -> Option<Problem> {
     let host = &image.host;
     let known = match (&asked.ours, asked.ours.failed()) {

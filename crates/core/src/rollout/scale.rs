@@ -1,5 +1,7 @@
-//! The judgement of a step that sets the number of replicas. Scaling restarts no task, so only what it adds or ends counts:
-//! a present task that fails meanwhile fails for a reason of its own.
+//! Judges a step that sets the number of replicas.
+//!
+//! Scaling restarts no task, so only the added or removed tasks count. If an existing task fails meanwhile, scaling is
+//! not the cause.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +9,7 @@ use crate::change::Wait;
 use crate::rollout::{Convergence, EditedFieldsState, ReplicaChange, ServiceObservation, replicas_set};
 use crate::swarm::{Task, TaskState};
 
-/// Judges a step that sets the number of replicas.
+/// Judges from one observation whether the added tasks run, or the removed tasks have stopped.
 pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     if look.spot != EditedFieldsState::Target {
         return Convergence::Superseded { what: replicas_set(look.service) };
@@ -18,13 +20,13 @@ pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -
     if scaling.to < scaling.from { ends(look, scaling) } else { starts(look, scaling) }
 }
 
-/// Judges the new tasks: they have to run. Those that ran before are not waited for.
+/// Judges scaling up: the added tasks must run. Tasks that existed before are not waited for.
 fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     if let Some(task) = look.failure() {
         return Convergence::failed(look.describe(task));
     }
     let (up, wanted) = (look.up().len() as u64, scaling.to - scaling.from);
-    // An older task may have taken a slot that was free before, so the whole number counts too.
+    // An older task may have taken a slot that was free before, so reaching the total also counts.
     if up >= wanted || running(look) >= scaling.to {
         look.running_job().map_or(Convergence::Converged, Convergence::Pending)
     } else {
@@ -32,7 +34,7 @@ fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Converge
     }
 }
 
-/// Judges the tasks that have to end.
+/// Judges scaling down: the removed tasks must have stopped.
 fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergence {
     let wanted = look.tasks.iter().filter(|task| task.desired <= TaskState::Running).filter_map(|task| task.slot);
     if wanted.collect::<BTreeSet<u64>>().len() as u64 > scaling.to {
@@ -126,7 +128,8 @@ mod tests {
         assert_eq!(waits(&pending), ("1 of 2 tasks ready; the next task has no node yet (pending)", true));
         let failed = up(&[(2, Running, Running, 20), (3, Failed, Shutdown, 10)]);
         assert!(matches!(failed, Convergence::Failed { cause, .. } if cause.why.starts_with("failed on a")));
-        // A present task that fails meanwhile is nothing that scaling did, and may be why it is scaled.
+        // Scaling is not to blame for an existing task that fails meanwhile. The failure may even be the reason for
+        // scaling.
         let overloaded = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1), (2, Running, Running, 20)];
         assert_eq!(verdict((1, 2), &overloaded, same), Convergence::Converged);
     }
@@ -143,7 +146,7 @@ mod tests {
         assert_eq!(waits(&down), ("a task may still be running on b, which does not respond (down)", true));
         assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), Convergence::Converged);
         assert_eq!(verdict((2, 0), &[], same), Convergence::Converged);
-        // What fails anyway does not hold up a stop.
+        // A task that is failing anyway does not delay scaling down.
         let looping = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1)];
         assert_eq!(verdict((2, 1), &looping, same), Convergence::Converged);
     }

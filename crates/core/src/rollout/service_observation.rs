@@ -1,4 +1,7 @@
-//! The observed state of a step's service while the step is being applied.
+//! Answers questions about a service and its tasks while a step is being applied, such as which tasks are new and which
+//! have failed.
+//!
+//! Start at [`ServiceObservation`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,61 +20,58 @@ use crate::time::{Time, span};
 use crate::timeline::limits::SLACK;
 use crate::timeline::{Run, RunState, Setting, Timeline, Workload};
 
-/// The state of a spec's edited fields, relative to the step's direction.
+/// Which values the fields that a step edits currently have. During a rollback, target and origin are swapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EditedFieldsState {
-    /// The values that the step goes to.
+    /// The fields have the values that are being applied.
     Target,
-    /// The values that the step comes from.
+    /// The fields have the values that are being replaced.
     Origin,
-    /// Other values, set by another tool.
+    /// The fields have other values, which another tool has set.
     Diverged,
 }
 
-/// Another number of replicas, in the step's direction.
+/// A change of the number of replicas. During a rollback, `from` and `to` are swapped.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicaChange<'a> {
-    /// The number before.
     pub from: u64,
-    /// The wanted number.
     pub to: u64,
     /// The slots that had a task before the update.
     pub slots: &'a BTreeSet<u64>,
 }
 
 impl ReplicaChange<'_> {
-    /// Returns whether a task is in a slot that the update added.
+    /// True if the task is in a slot that scaling up has added.
     pub fn is_added(&self, task: &Task) -> bool {
         self.to > self.from && task.slot.is_some_and(|slot| !self.slots.contains(&slot))
     }
 }
 
-/// One observation of a step's service, with the context to judge it.
+/// One observation of a step's service, with the context that is needed to judge the step.
 #[derive(Clone, Copy, Debug)]
 pub struct ServiceObservation<'a> {
-    /// The service as last read.
     pub service: &'a Service,
-    /// The service's whole task history.
+    /// All tasks that Docker lists for the service, including past tasks.
     pub tasks: &'a [Task],
     pub setting: Setting<'a>,
     pub spot: EditedFieldsState,
     pub direction: Direction,
-    /// The image reference that the step goes to; for another number of replicas, the present one.
+    /// The image reference that is being applied. For a scale step, this is the current image.
     pub target: &'a str,
-    /// The number of replicas that the step sets; `None` for a step that is about an image.
+    /// The change of replicas; `None` for an image step.
     pub scaling: Option<ReplicaChange<'a>>,
-    /// The service's template, if the step edits it: it then tells new tasks from old ones too.
+    /// The service's task template, if the step edits it. The template then also distinguishes new tasks from old ones.
     pub template: Option<&'a TemplateParts>,
-    /// Set if the engine replaces the tasks for their ports, which no task shows.
+    /// True if Docker replaces the tasks because the ports changed, which cannot be seen in the tasks themselves.
     pub renews_ports: bool,
-    /// The ids of the tasks from before the update: their failures do not count.
+    /// The ids of the tasks from before the update. Their failures do not count.
     pub known: &'a BTreeSet<String>,
-    /// The start, by the engine's clock, of an update that another process posted: failures of older tasks
-    /// do not count. `None` if this process posted the update.
+    /// When an update that another process posted began, by Docker's clock. Failures of older tasks do not count.
+    /// `None` if this process posted the update.
     pub since: Option<Time>,
-    /// The time since this observation of the step began.
+    /// How long the step has been watched.
     pub waited: Duration,
-    /// The time for which the set of running tasks has not changed.
+    /// How long the set of running tasks has stayed the same.
     pub steady: Duration,
 }
 
@@ -80,15 +80,17 @@ impl<'a> ServiceObservation<'a> {
         Timeline::new(self.service, self.tasks, self.setting)
     }
 
-    /// Iterates over the tasks since the update whose runs are `chosen`.
+    /// Iterates over the tasks that were created since the update, and whose run satisfies `is_chosen`.
     fn new_tasks(&self, is_chosen: impl Fn(&Run<'a>) -> bool) -> impl Iterator<Item = &'a Task> {
         self.timeline().runs.into_iter().filter(move |run| is_chosen(run) && self.is_new(run.task)).map(|run| run.task)
     }
 
-    /// Returns the ids of the tasks that count: one per slot, of the target, that runs on a node that responds or has completed.
+    /// Returns the ids of the tasks that count as up, at most one per slot. Such a task has the new spec, and has
+    /// completed or runs on a responding node.
     pub fn up(&self) -> Vec<&'a str> {
         let timeline = self.timeline();
-        // The engine does not run a slot again whose last task has the present template, however old that is; of a job it runs all.
+        // Docker does not rerun a slot whose last task has the current template, however old that task is. In a job
+        // mode, Docker reruns all slots.
         let is_kept = |run: &Run<'_>| {
             !self.service.mode.is_job()
                 && run.is_current
@@ -103,7 +105,9 @@ impl<'a> ServiceObservation<'a> {
         timeline.slots().filter_map(|slot| Some(slot.iter().find(counts)?.task.id.as_str())).collect()
     }
 
-    /// Returns the wait for a job whose program runs. With a health check, as from the image of its server, it stays `starting`.
+    /// Returns a wait if the service is a job that is still running.
+    ///
+    /// A job that has a health check, for example from a database image, stays in the state `starting` while it runs.
     pub(crate) fn running_job(&self) -> Option<Wait> {
         let timeline = Some(self.timeline()).filter(|timeline| timeline.workload == Workload::Job)?;
         let runs = |run: &&Run<'_>| {
@@ -113,19 +117,19 @@ impl<'a> ServiceObservation<'a> {
         Some(Wait::JobRuns { host: self.host(running.task) })
     }
 
-    /// Returns the time for which the service's update policy may keep the rollout where it is now. A wait is not stuck
-    /// before that is over.
+    /// Returns how long the service's update policy may legitimately keep the rollout at its current point. The step
+    /// does not count as stuck until that time has passed.
     pub fn policy_wait(&self) -> Duration {
         let policy = &self.service.policy;
         match self.service.update.as_ref().map(|update| &update.state) {
             _ if self.scaling.is_some() || self.service.is_held() => Duration::ZERO,
             _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::AWAITED_STOP,
-            // Its batches are not told apart.
+            // The batches of Docker's rollback cannot be told apart, so allow one delay for each slot.
             Some(UpdateState::RollbackStarted) => {
                 let slots = self.wanted().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
                 policy.rollback.delay.saturating_mul(slots)
             }
-            // The engine looks at a failure in the last batch only after the delay.
+            // Docker reacts to a failure in the last batch only after the delay.
             Some(UpdateState::Updating) if self.failure().is_some() => policy.delay,
             _ if self.has_task_coming() => Duration::ZERO,
             Some(UpdateState::Updating | UpdateState::Paused | UpdateState::RollbackPaused) => {
@@ -135,25 +139,27 @@ impl<'a> ServiceObservation<'a> {
         }
     }
 
-    /// Returns the oldest new task that failed: later failures have the same cause, or follow from it.
+    /// Returns the oldest new task that failed. Later failures have the same cause, or follow from the first.
     pub fn failure(&self) -> Option<&Task> {
-        // At the goal, a task from before the update may have the same image: the force counter distinguishes them.
+        // Once the spec is applied, a task from before the update may have the same image. The force counter tells the
+        // two apart.
         let is_ours = |task: &&Task| {
             if self.spot == EditedFieldsState::Target { self.is_fresh(task) } else { task.image == self.target }
         };
-        // Without a successor for a displaced task, the step would wait for ever while the service is down.
+        // If Docker never replaces a displaced task, the step would wait for ever while the service is down.
         let is_final = self.service.restart == RestartCondition::None && self.service.mode != ServiceMode::Global;
         self.new_tasks(|run| run.has_failed() || (is_final && run.is_displaced()))
             .filter(is_ours)
             .min_by_key(|task| task.created)
     }
 
-    /// Returns the new tasks that an engine ended by itself.
+    /// Returns the new tasks that a Docker daemon ended on its own, for example because the daemon restarted.
     pub(crate) fn interrupted(&self) -> impl Iterator<Item = &Task> {
         self.new_tasks(Run::is_displaced)
     }
 
-    /// Says why the engine paused the rollout, if that was for a new task which the swarm itself took off its node.
+    /// Explains a paused rollout whose cause is that the swarm itself removed a new task from its node; `None` for any
+    /// other cause.
     pub(crate) fn stop_behind_pause(&self) -> Option<Problem> {
         let message = self.message();
         let task = self.new_tasks(|run| run.state == RunState::Stopped).find(|task| message.why.contains(&task.id))?;
@@ -177,7 +183,7 @@ impl<'a> ServiceObservation<'a> {
                     ),
                 )
             }
-            // The engine reports both as `complete`, without an error.
+            // Docker reports both cases as `complete`, without an error.
             (TaskState::Complete, _) => Problem::new(
                 "the task exited with code 0, but should keep running",
                 "either Docker stopped the task after a failed health check, or it exited on its own: check the \
@@ -207,7 +213,7 @@ impl<'a> ServiceObservation<'a> {
         self.setting.nodes.get(task.node.as_ref()?)
     }
 
-    /// Returns what the engine says about the update.
+    /// Returns Docker's message about the update, with matching advice.
     pub(crate) fn message(&self) -> Problem {
         let message = self.service.update.as_ref().map_or("", |update| &update.message);
         Problem::new(message, for_failure(message, &self.service.name))
@@ -229,8 +235,8 @@ impl<'a> ServiceObservation<'a> {
         since && !self.known.contains(&task.id)
     }
 
-    /// Returns whether a task has the target image and the spec's current force counter; while scaling, also whether its
-    /// slot is new.
+    /// True if the task runs the new spec: the target image, the current force counter and, if the step edits it, the
+    /// template. While scaling, the task must also be in an added slot.
     pub fn is_fresh(&self, task: &Task) -> bool {
         if self.scaling.is_some_and(|scaling| !scaling.is_added(task)) {
             return false;
@@ -241,13 +247,13 @@ impl<'a> ServiceObservation<'a> {
             && !(self.renews_ports && !self.is_new(task) && self.may_be_rolling())
     }
 
-    /// Returns whether the engine reports a rollout, or may not have come to that yet.
+    /// True if Docker reports a rollout in progress, or may not have started the rollout yet.
     pub(crate) fn may_be_rolling(&self) -> bool {
         self.service.update.as_ref().map_or(self.waited < SLACK, |update| update.state.is_in_progress())
     }
 
-    /// Returns whether a task has the service's template, or stays although it has not: the engine keeps a task that differs
-    /// only in its placement while its node still fits.
+    /// True if the task has the service's template, or differs only in its placement. Docker keeps a task with an
+    /// outdated placement as long as its node still fits.
     fn has_template(&self, task: &Task, wanted: &TemplateParts) -> bool {
         let beside_placement = |part: &&SpecPart| !part.key.path.starts_with(PLACEMENT);
         let is_only_placed_otherwise = || {
@@ -259,19 +265,20 @@ impl<'a> ServiceObservation<'a> {
         task.rest.as_deref() == Some(&self.service.template) || is_only_placed_otherwise() == Some(true)
     }
 
-    /// Returns whether a task of the target is on its way to running.
+    /// True if a task with the new spec has been created, but is not running yet.
     pub(crate) fn has_task_coming(&self) -> bool {
         let is_coming = |task: &Task| task.desired <= TaskState::Running && task.state < TaskState::Running;
         self.tasks.iter().any(|task| self.is_fresh(task) && is_coming(task))
     }
 
-    /// Returns a task that should keep running but is not of the target.
+    /// Returns a task that does not have the new spec, and that Docker still wants to run.
     pub(crate) fn old(&self) -> Option<&Task> {
         let old = |task: &&Task| !self.is_fresh(task) && task.desired == TaskState::Running && !task.state.is_over();
         self.tasks.iter().find(old)
     }
 
-    /// Returns the host on which the old server of a database still runs, although the next one in its slot has started.
+    /// Returns the host on which a database's old task still runs, although its replacement in the same slot has
+    /// started.
     pub fn second_server(&self) -> Option<String> {
         let has_started = |task: &Task| matches!(task.state, TaskState::Starting | TaskState::Running);
         let is_overtaken = |old: &&Task| {
@@ -282,7 +289,8 @@ impl<'a> ServiceObservation<'a> {
         self.tasks.iter().find(is_overtaken).map(|old| self.host(old))
     }
 
-    /// Returns the number of tasks that have to run; `None` if none of its nodes takes one.
+    /// Returns the number of tasks that must run; `None` for a global service if none of its eligible nodes accepts
+    /// tasks.
     pub(crate) fn wanted(&self) -> Option<u64> {
         match self.service.mode {
             ServiceMode::Replicated(tasks) | ServiceMode::ReplicatedJob(tasks) => return Some(tasks),
@@ -294,14 +302,15 @@ impl<'a> ServiceObservation<'a> {
         (count > 0 || candidates.is_empty()).then_some(count)
     }
 
-    /// Returns whether the engine's rollback holds a task back for the one before it in its slot, which never ran.
+    /// True if Docker's rollback is delaying `task` until the previous task in its slot stops, although that task was
+    /// never scheduled.
     fn follows_unplaced(&self, task: &Task) -> bool {
         let earlier =
             || self.tasks.iter().filter(|old| old.created < task.created && share_slot(self.service, old, task));
         task.desired < TaskState::Running && earlier().max_by_key(|old| old.created).is_some_and(Task::is_unplaced)
     }
 
-    /// Returns what the missing tasks wait for.
+    /// Explains what the missing tasks are waiting for, when only `up` of `wanted` tasks are up.
     pub(crate) fn missing(&self, up: u64, wanted: u64) -> Wait {
         let next = self
             .tasks
@@ -318,7 +327,8 @@ impl<'a> ServiceObservation<'a> {
         let is_on_its_way = matches!(task.state, TaskState::Pending | TaskState::Preparing | TaskState::Starting);
         let next = match task.state {
             TaskState::Running => NextTask::Unheard(self.silent_node(task)),
-            // A port or a maximum per node is taken until the old task has stopped: no reason to worry yet.
+            // The old task holds a port or counts toward the per-node maximum until it has stopped, so pending is
+            // normal here.
             TaskState::Pending if self.tasks.iter().any(|old| old.lingers() && self.is_heard(old)) => {
                 NextTask::AfterOldTask
             }
@@ -330,12 +340,12 @@ impl<'a> ServiceObservation<'a> {
         Wait::Tasks { up, wanted, next: Some(next) }
     }
 
-    /// Returns whether a client requested the engine's rollback.
+    /// True if a client requested the rollback, as opposed to Docker starting it automatically.
     pub(crate) fn is_asked_rollback(&self) -> bool {
         self.service.rollback() == Some(RollbackOrigin::Client)
     }
 
-    /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
+    /// Describes how a Docker daemon ended `task` on its own; `None` if the task ended for another reason.
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
         let host = self.host(self.interrupted().find(|other| other.id == task.id)?);
         Some(match task.reason() {
@@ -348,14 +358,14 @@ impl<'a> ServiceObservation<'a> {
         })
     }
 
-    /// Returns whether its tasks may end, and every slot has run the target or runs it.
+    /// True if the service's tasks are meant to exit, and every slot has run or is running the new spec.
     pub(crate) fn has_run_to_its_end(&self) -> bool {
         self.timeline().workload != Workload::Server
             && self.wanted().is_some_and(|wanted| self.up().len() as u64 >= wanted)
             && self.old().is_none()
     }
 
-    /// Returns the new tasks of the target that completed as they may.
+    /// Returns the new tasks with the target image that were meant to exit, and have completed.
     pub(crate) fn completed(&self) -> impl Iterator<Item = &Task> {
         self.new_tasks(|run| run.state == RunState::Completed && run.task.image == self.target)
     }

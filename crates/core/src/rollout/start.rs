@@ -1,4 +1,4 @@
-//! The judgement of a service that another tool's deploy has created.
+//! Judges a service that another tool's deploy has just created.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,10 @@ use crate::rollout::{Convergence, ServiceObservation};
 use crate::swarm::{Task, TaskState};
 use crate::timeline::RunState;
 
-/// Judges the first start of a service. Swarm starts services in no order, so many crash until another one is there. A task may
-/// therefore be tried a few times, and as often as it takes while `others_start`.
+/// Judges the first start of a service.
+///
+/// Swarm starts services in no particular order, so many crash until a dependency is up. A task may therefore fail a
+/// few times, or any number of times while other services are still starting (`others_start`).
 pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) -> Convergence {
     let Some(first) = look.failure() else { return assess_image(look) };
     let mut known = BTreeSet::new();
@@ -24,5 +26,5 @@ pub(super) fn assess_start(look: &ServiceObservation<'_>, others_start: bool) ->
     assess_image(&ServiceObservation { known: &known, ..*look })
 }
 
-/// How often a task of a new service may fail.
+/// The number of attempts that a task of a new service gets.
 pub(super) const TRIES: usize = 3;

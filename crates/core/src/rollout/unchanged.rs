@@ -1,4 +1,4 @@
-//! The judgement of a server that a deploy watches without writing to it.
+//! Judges a long-running service that a deploy watches without changing its spec.
 
 use std::time::Duration;
 
@@ -10,8 +10,10 @@ use crate::text::problem::Problem;
 use crate::time::Time;
 use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, SLACK};
 
-/// It works once it is healthy and its tasks have stayed up for `settle`. If the deploy may have disturbed it, it gets the
-/// `stuck` time to recover.
+/// Judges a service whose spec the deploy does not change. The service passes once it is healthy and its tasks have
+/// stayed up for `settle`.
+///
+/// If the deploy may have disturbed the service, the service gets the `stuck` time to recover.
 pub fn assess_unchanged(
     look: &ServiceObservation<'_>,
     step: &Step,
@@ -19,11 +21,11 @@ pub fn assess_unchanged(
     settle: Duration,
     stuck: Duration,
 ) -> Convergence {
-    // The engine may not have looked at a new login yet.
+    // Docker may not have reacted to new registry credentials yet.
     if !step.only_watches() && look.waited < SLACK {
         return Convergence::Pending(Wait::MonitorPeriod);
     }
-    // The tasks that a login is to mend have failed before it.
+    // The tasks that new registry credentials should fix have already failed.
     let may_fail_first = step.watches_client() || !step.expects.needs.is_empty() || step.mends_by_login();
     let grace = if may_fail_first { stuck } else { Duration::ZERO };
     let timeline = look.timeline();
@@ -32,7 +34,7 @@ pub fn assess_unchanged(
     // A client that has just crashed will do so again soon, however long its last task had run.
     let needed = settle.max(crash.map_or(settle, |_| timeline.repair_watch_of_change(change_began).length(SETTLED)));
     let has_settled = timeline.have_all_run_for(needed);
-    // Right after a write, the engine may not have begun its rollout.
+    // Right after a write, Docker may not have begun the rollout.
     let is_replacing = !step.watches_client() && timeline.runs.iter().any(|run| run.is_running() && !run.is_current);
     let is_down = health.running < health.desired || health.state == HealthState::Paused;
     match (health.state, crash) {

@@ -1,78 +1,84 @@
-//! Whether a site works, by what it answers a user. Its address is only known without credentials and query here.
+//! Decides from a site's HTTP responses whether the site works. Start at [`Verification::take`].
+//!
+//! This module only sees URLs without credentials and query string.
 
 use std::time::Duration;
 
 use crate::swarm::Probe;
 use crate::time::span;
 
-/// For how long a 404 may be a proxy's. Traefik gives it until it has seen a task, and looks every 15 s.
+/// How long a 404 may still come from a proxy rather than from the application. Traefik answers 404 until it has seen a
+/// task, and checks every 15 s.
 const ROUTE_DISCOVERY: Duration = Duration::from_secs(30);
 
-/// For how long a proxy may go by the labels from before a change. Traefik reads them every 15 s, and then waits 2 s.
+/// How long a proxy may keep using the labels from before a change. Traefik reads labels every 15 s, and then waits 2
+/// s.
 pub const LABEL_DISCOVERY: Duration = Duration::from_secs(20);
 
-/// Returns whether a part of a spec is a label from which a proxy may take its routes.
+/// True if a part of a spec is a label from which a proxy may take its routes.
 pub fn may_route(path: &str, name: &str) -> bool {
     path == "/Labels" && !name.starts_with("com.docker.") && !name.starts_with("pinnace.")
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SiteAnswer {
-    /// `at` is the address that redirects on the same host have led to.
+    /// The site responded with an HTTP status. `at` is the final URL after any redirects on the same host.
     #[display("status {status}{}", at.as_ref().map(|at| format!(" at {at}")).unwrap_or_default())]
     Status { status: u16, at: Option<String> },
-    /// A proxy without a route may answer so, as Caddy does.
+    /// The site responded with an empty page. A proxy without a route may respond this way, as Caddy does.
     #[display("status 200 with an empty page, which had content before the deploy")]
     Emptied,
-    /// With the address on another host. A proxy redirects without asking the application.
+    /// The site redirects to this URL on another host. A proxy can redirect without contacting the application.
     #[display("a redirect to {_0}")]
     LeadsAway(String),
     #[display("a redirect loop")]
     RedirectLoop,
-    /// With what happened instead.
+    /// The site gave no HTTP response. The string describes what happened instead.
     #[display("{_0}")]
     Silent(String),
 }
 
 impl SiteAnswer {
-    /// Returns whether it shows that the application works.
+    /// True if the response shows that the application works, which takes a 2xx status.
     pub fn is_proof(&self) -> bool {
         matches!(self, Self::Status { status: 200..300, .. })
     }
 
-    /// Returns whether nothing speaks against the application.
+    /// True if the response is a success or a redirect, and so is no evidence of a failure.
     pub fn passes(&self) -> bool {
         matches!(self, Self::Status { status: 200..400, .. } | Self::LeadsAway(_))
     }
 
-    /// Returns whether the request may not have reached the application. A proxy takes a while to find new tasks.
+    /// True if the request may not have reached the application, because a proxy takes a while to find new tasks.
     pub fn is_unreached(&self) -> bool {
         matches!(self, Self::Silent(_) | Self::Emptied | Self::Status { status: 404 | 502..=504, .. })
     }
 }
 
-/// The answers of one site so far. Times are by any one clock.
+/// Tracks the responses of one site until it passes or fails. Times may come from any clock, as long as they all come
+/// from the same one.
 #[derive(Clone, Debug, Default)]
 pub struct Verification {
-    /// Set if the site worked, its servers have passed their health checks, and no proxy has new labels to read. Only the search for the
-    /// new tasks is left then, so an outage that outlasts it is a failure.
+    /// True if the site worked before, its services have passed their health checks, and no proxy has new labels to
+    /// read. The proxy then only has to find the new tasks, so a longer outage is a failure.
     pub expects_answers: bool,
     good: u32,
-    /// The last wrong status, and how often it came in a row.
+    /// The last bad response, and how many times in a row the site gave it.
     wrong: Option<(SiteAnswer, u32)>,
     wrong_since: Option<Duration>,
     /// The time of the first 404 or empty page.
     unrouted_since: Option<Duration>,
     failing_since: Option<Duration>,
-    /// The time of the first answer after the last good one.
+    /// When the first failing response after the last good response arrived.
     outage_since: Option<Duration>,
 }
 
 impl Verification {
-    /// The good answers in a row with which a site passes.
+    /// How many good responses in a row a site needs to pass.
     pub const ROUNDS: u32 = 3;
 
-    /// Takes the next answer. Returns the result once there is one: an error says how the site fails.
+    /// Records the next response. Returns `None` while the result is still open, and an error that describes the
+    /// problem if the site has failed.
     pub fn take(&mut self, answer: &SiteAnswer, now: Duration, stuck: Duration) -> Option<Result<(), String>> {
         let last = self.wrong.take();
         if answer.passes() {

@@ -1,20 +1,22 @@
-//! What happens when a rollback fails: the service returns to the version that was serving.
+//! Returns a service to the version that was serving when its rollback fails.
 //!
-//! The usual reason is that the newer version has converted the data, so the older one cannot read it. A rollback is either a plan of
-//! its own, or the way back of a step that failed. Both are covered here.
+//! The usual reason is that the newer version has converted the data, so the older version cannot read it. This module
+//! covers both kinds of rollback: a plan of its own, and the undoing of a failed step.
 
 use super::Decision;
 use crate::change::{ExecutionPolicy, OnFailure, Progress, StepMark};
 use crate::plan::{Plan, Step, StepState};
 
-/// The members of a database cluster have rules of their own, and a restart has no other version to return to. Whoever undoes
-/// a rollback has asked for the version that failed.
+/// True if the step may return to the newer version after a failed rollback.
+///
+/// Database cluster members have their own rules, and a restart has no other version to return to. An operator who
+/// undoes a rollback has explicitly asked for the version that failed.
 fn may_fall_back(step: &Step) -> bool {
     let has_two_versions = step.image().is_some_and(|image| !image.only_restarts() && !image.undoes_rollback);
     has_two_versions && step.may_relapse() && step.via().is_none()
 }
 
-/// Returns what has to happen first because a rollback has failed.
+/// Returns the decision that a failed rollback requires; `None` if no step has to fall back.
 pub(super) fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let mut steps = plan.active().filter(|(_, step)| may_fall_back(step) && progress.halt.is_none());
     steps.find_map(|(at, step)| {

@@ -1,30 +1,32 @@
-//! The next step of a change, a pure function of plan, progress and mode.
+//! Decides what a change does next, as a pure function of its plan, progress and policy.
+//!
+//! Start at [`next`]. `failed` applies the failure policy, `going_back` rolls back the whole change, and `fallback.rs`
+//! handles a rollback that fails.
 
 mod fallback;
 
 use crate::change::{ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
 use crate::plan::{Direction, Inverse, Plan, Stage, StepState};
 
-/// The next step of a change; steps are given by their index in the plan.
+/// What the executor must do next. Steps are identified by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Brings a step to its target.
+    /// Applies the step with this index.
     Forward(usize),
-    /// Rolls a step back.
     RollBack(usize),
-    /// Takes a step again whose rollback has failed.
+    /// Applies a step again, because its rollback has failed.
     Return(usize),
-    /// Asks the operator and waits for an order.
+    /// Asks the operator and waits for an answer.
     Ask(Question),
-    /// Writes the outcome and ends.
+    /// Stores the outcome and ends the change.
     End(ChangeState),
-    /// Ends an automatic rollback as partial: these steps keep what they have, unlike the others.
+    /// Ends an automatic rollback as partial, because the steps with these indexes are not rolled back.
     EndKeeping(Vec<usize>),
-    /// Releases the change unfinished.
+    /// Gives up ownership of the unfinished change, so that any manager can resume it.
     Detach,
 }
 
-/// Decides the next step.
+/// Decides what the executor does next: apply a step, roll one back, ask the operator, or end the change.
 pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision {
     let steps: Vec<usize> = plan.active().map(|(at, _)| at).collect();
     match progress.order {
@@ -48,12 +50,12 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         return step;
     }
     let mut left: Vec<usize> = steps.iter().copied().filter(|at| progress.state(*at).is_open()).collect();
-    // No policy goes on to the next stage of a deploy after a failure.
+    // Under no policy does a deploy go on to its next stage after a failure.
     let unfinished = steps.iter().copied().filter(|at| progress.state(*at) != StepState::Done);
     let holds_back = |at| if progress.fails_as_before(plan, at) { Stage::Logins } else { plan.steps[at].stage() };
     let stage = unfinished.map(holds_back).min();
     left.retain(|at| Some(plan.steps[*at].stage()) == stage);
-    // Members change places when their roles have moved.
+    // Database members are reordered when their roles have changed.
     let begun = left.iter().find(|at| is_member(plan, **at) && progress.state(**at) != StepState::Untouched);
     if let Some(at) = preferred(&left, progress).or(begun).or(left.first()) {
         for &unit in &steps {
@@ -74,9 +76,9 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         let open = match progress.state(unit) {
             StepState::Superseded => Question::Superseded { unit },
             StepState::Failed => Question::Failed { unit },
-            // There is nothing to keep or to take back.
+            // The only step changed nothing, so there is nothing to keep or to roll back.
             StepState::RolledBack if steps.len() == 1 && progress.steps[unit].is_refused => continue,
-            // The step of a rollback could not begin, or the engine reverted it.
+            // The step of a rollback could not begin, or Docker reverted it.
             StepState::RolledBack if plan.is_rollback() => Question::Failed { unit },
             _ => continue,
         };
@@ -89,12 +91,12 @@ fn preferred<'a>(steps: &'a [usize], progress: &Progress) -> Option<&'a usize> {
     steps.iter().find(|at| progress.preferred == Some(**at))
 }
 
-/// Returns whether a step is about a member of a database.
+/// True if the step at `at` updates a member of a database cluster, directly or through pgEdge's control plane.
 fn is_member(plan: &Plan, at: usize) -> bool {
     plan.steps.get(at).is_some_and(|step| step.is_member() || step.via().is_some())
 }
 
-/// Returns the steps that have failed in a member of a database which worked before.
+/// Returns the indexes of the failed steps that update a database member which worked before the change.
 pub(crate) fn failed_members(plan: &Plan, progress: &Progress) -> Vec<usize> {
     let has_failed = |at: usize| {
         let is_over = matches!(progress.state(at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
@@ -104,8 +106,9 @@ pub(crate) fn failed_members(plan: &Plan, progress: &Progress) -> Vec<usize> {
     worked.map(|(at, _)| at).filter(|at| is_member(plan, *at) && has_failed(*at)).collect()
 }
 
-/// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
-/// continue. A failure is open until the operator continues past it.
+/// Applies the failure policy to the first open failure. A failure is open until the operator continues past it.
+///
+/// Returns `None` if no failure is open, or if the policy is to continue.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let open = |at: &usize| !progress.passed.contains(at) && !progress.fails_as_before(plan, *at);
     let overtaken = steps.iter().copied().filter(open).find(|at| progress.state(*at) == StepState::Superseded);
@@ -116,12 +119,12 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
     let mut failures = steps.iter().copied().filter(open).filter(touched);
     let failed_job = failures.clone().find(|at| plan.deploy.is_some() && plan.steps[*at].is_job());
-    // A build that fails as a primary fails in each member that has it, and all of those go back.
+    // A build that fails as a primary would fail in every member that has it, so all those members are rolled back.
     let members: Vec<usize> = failures.clone().filter(|at| is_member(plan, *at)).collect();
     let left: Vec<usize> = members.iter().copied().filter(|at| progress.is_due_back(plan, *at)).collect();
     let stuck = members.iter().find(|at| progress.not_back.contains(at));
     let member = stuck.or(preferred(&left, progress)).or(left.first()).or(members.first());
-    // Several of a wave can have failed.
+    // Several steps of one wave may have failed.
     let is_due = |at: &usize| {
         plan.steps[*at].wave.is_some() && plan.steps[*at].inverse() != Inverse::Stays && progress.is_due_back(plan, *at)
     };
@@ -129,9 +132,9 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let due = due.iter().find(|at| progress.hold(**at).stands()).or(due.first());
     let unit = member.or(due).copied().or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit) || plan.steps[unit].inverse() == Inverse::Stays;
-    // No policy takes an image to the next member of a database after one has failed.
+    // Under no policy is the next database member updated after one has failed.
     let is_database = is_member(plan, unit);
-    // A canary that stayed would keep its hold for ever.
+    // A failed canary must be rolled back, or the service would stay held for ever.
     let is_canary = progress.hold(unit).stands();
     match mode.on_failure {
         _ if is_canary && !tried && plan.steps[unit].expects.was_failing => Some(Decision::RollBack(unit)),
@@ -141,7 +144,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         OnFailure::Continue if is_database => {
             failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
         }
-        // What comes after a job counts on it.
+        // Later steps depend on a job having completed, so a failed job stops the deploy even under this policy.
         OnFailure::Continue => failed_job.map(|unit| question(Question::Failed { unit }, steps, progress, mode)),
         OnFailure::Stop => Some(question(Question::Failed { unit }, steps, progress, mode)),
         OnFailure::RollBackUnit if progress.state(unit) == StepState::RolledBack || tried => {
@@ -151,7 +154,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
             Some(if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::EndKeeping(vec![unit]) })
         }
         OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
-        // All services work by then, and what is removed would not come back with them.
+        // By this stage all services work, and a rollback would not bring back what has been removed.
         OnFailure::RollBackAll if plan.steps[unit].stage() >= Stage::Periodic => {
             Some(question(Question::Failed { unit }, steps, progress, mode))
         }
@@ -159,7 +162,8 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     }
 }
 
-/// Returns the touched steps that keep what they have in a rollback, and those that go back; the last one first.
+/// Splits the steps that have begun into those that a rollback leaves in place, and those that it undoes. Both lists
+/// are in reverse plan order.
 fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize>) {
     let (mut kept, mut carrying) = (Vec::new(), Vec::new());
     for (at, step) in
@@ -178,7 +182,8 @@ fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize
     (kept, carrying)
 }
 
-/// Returns the steps that are taken with the one that was decided on, that one included.
+/// Returns the indexes of all steps that are applied, or rolled back, together with the step at `at`, including `at`
+/// itself.
 pub fn taken_with(
     plan: &Plan,
     progress: &Progress,
@@ -196,7 +201,8 @@ pub fn taken_with(
         Direction::Back
             if step.wave.is_some() && (progress.going_back || mode.on_failure == OnFailure::RollBackAll) =>
         {
-            // A service may not work again before what it uses is back too, so all waves return at once.
+            // A service may not recover until its dependencies are rolled back too, so all waves are rolled back at
+            // once.
             let (_, mut carrying) = kept_and_carrying(plan, progress);
             carrying.retain(|other| plan.steps[*other].wave.is_some() && !progress.not_back.contains(other));
             carrying.sort_by_key(|at| turn_back(plan, progress, *at));
@@ -204,13 +210,14 @@ pub fn taken_with(
         }
         _ => vec![at],
     };
-    // A service that let this wave begin is watched with it.
+    // A service of an earlier wave that is still updating is watched together with this wave.
     let has_given_way = |at: usize| plan.steps[at].wave.is_some() && progress.state(at) == StepState::Updating;
     all.retain(|other| plan.steps[*other].company() == step.company() || has_given_way(*other));
     all
 }
 
-/// When a step goes back. One that is still starting may be migrating: it finishes first, and keeps what it uses until then.
+/// The order in which steps are rolled back. A service that is still starting may be migrating data, so it finishes
+/// starting first, and its dependencies are not rolled back until then.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TurnBack {
     First,
@@ -232,7 +239,8 @@ fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> TurnBack {
     }
 }
 
-/// Returns the step to begin although the present ones do not work yet, because they may need a step that is still to come.
+/// Returns the next step to begin early, while the current services do not work yet, because those services may depend
+/// on a step that is still to come.
 pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usize) -> bool) -> Option<usize> {
     let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
     untouched()
@@ -241,7 +249,7 @@ pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usi
         .map(|(at, _)| at)
 }
 
-/// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question
+/// Rolls back the steps that have begun, in reverse order. Steps whose rollback failed are skipped, and a question
 /// reports them at the end.
 fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
     let (kept, carrying) = kept_and_carrying(plan, progress);
@@ -265,7 +273,7 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
 fn question(question: Question, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
     let is_undone = |at: &usize| progress.state(*at) == StepState::RolledBack;
     match (mode.asks, &question) {
-        // No step is left to take, to keep or to roll back.
+        // No step is left to apply, keep or roll back.
         (true, Question::Failed { .. }) if steps.iter().all(is_undone) => Decision::End(outcome(steps, progress)),
         (true, _) => Decision::Ask(question),
         (false, Question::Stopped | Question::StepPause) => Decision::Detach,

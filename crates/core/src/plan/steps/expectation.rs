@@ -1,4 +1,6 @@
-//! What a deploy expects of the service of a step, and which of its crashes it may have caused itself.
+//! What a deploy expects of each service: whether it keeps running or exits, and which other services it depends on.
+//!
+//! The dependencies show which crashes the deploy may have caused itself, by restarting those services.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,33 +13,37 @@ use crate::timeline::Workload;
 #[expect(clippy::struct_excessive_bools, reason = "each is an independent field of the stored form")]
 pub struct Expectation {
     pub workload: Workload,
-    /// What it uses of the services that the deploy starts or disturbs.
+    /// The services that this service depends on, among those that the deploy starts or disturbs.
     #[serde(skip_serializing_if = "is_default")]
     pub needs: Vec<NeededService>,
-    /// Set for a server that failed before the deploy. If it still does, nothing is rolled back for that.
+    /// True for a long-running service that was failing before the deploy. If the service still fails, that triggers no
+    /// rollback.
     #[serde(skip_serializing_if = "is_default")]
     pub was_failing: bool,
-    /// Set for a server that an earlier deploy saw stay up, and that still runs. If it exits with code 0 now, it is no job.
+    /// True for a long-running service that an earlier deploy saw stay up, and that still runs. An exit with code 0
+    /// then does not make the service a job.
     #[serde(skip_serializing_if = "is_default")]
     pub has_served: bool,
-    /// Set for a new server that has to work before a job starts.
+    /// True for a new long-running service that must work before a job starts.
     #[serde(skip_serializing_if = "is_default")]
     pub precedes_job: bool,
-    /// Set for a database that is watched for the stuck time: nothing shows when it is ready, and a job behind it has one attempt.
+    /// True for a database that is watched for the whole `--stuck` time, because nothing shows when it is ready and a
+    /// job that depends on it has only one attempt.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_head_start: bool,
-    /// Set for a server with a health check or a gate, which shows when it is ready.
+    /// True for a long-running service with a health check or a gate, which shows when the service is ready.
     #[serde(skip_serializing_if = "is_default")]
     pub is_checked: bool,
 }
 
 impl Expectation {
-    /// Returns whether a program without expectations would do something else.
+    /// True if an older pinnace, which ignores expectations, would apply the step differently.
     pub(crate) fn is_binding(&self) -> bool {
         *self != Self { is_checked: self.is_checked, ..Self::default() }
     }
 
-    /// `None` if it is only taken for a server, and its tasks may yet show otherwise.
+    /// Returns the kind of workload; `None` if the service is only assumed to be long-running, and its tasks may yet
+    /// show otherwise.
     pub fn known_workload(&self) -> Option<Workload> {
         (self.workload != Workload::Server || self.has_served).then_some(self.workload)
     }
@@ -46,17 +52,17 @@ impl Expectation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NeededService {
     pub name: String,
-    /// Set if it is ready once its step is done: it is a job, or has a health check or a probe.
+    /// True if the service is ready once its step is done, because it is a job, or has a health check or a probe.
     pub is_checked: bool,
 }
 
 impl Step {
-    /// Returns whether it runs a job, or waits for one.
+    /// True if the step runs a job, or waits for a job to complete.
     pub fn is_job(&self) -> bool {
         self.expects.workload == Workload::Job || self.image().is_some_and(|image| image.fared.is_job)
     }
 
-    /// Returns whether its tasks have to stay up for the settle time.
+    /// True if the step's tasks must stay up for the settle time.
     pub fn settles(&self) -> bool {
         self.expects.workload == Workload::Server
             && self.needs_settling()
@@ -64,17 +70,19 @@ impl Step {
             && !self.removes_service()
     }
 
-    /// Returns whether a crash after its end still fails the deploy. The members of a database are judged by their gates.
+    /// True if a crash after the step is done still fails the deploy. False for database members, which their gates
+    /// judge.
     pub fn may_relapse(&self) -> bool {
         self.settles() && !self.is_member()
     }
 
-    /// Returns whether it comes only once all servers work, because no failure of theirs would take it back.
+    /// True if the step runs only after all long-running services work, because it would not be undone if one of them
+    /// failed.
     pub fn follows_servers(&self) -> bool {
         self.stage() >= Stage::Periodic
     }
 
-    /// Returns whether the clients of its service may have to do without it for a while.
+    /// True if the step may make its service unavailable to clients for a while.
     pub(crate) fn disturbs(&self) -> bool {
         let effect = self.effect;
         self.only_watches() || effect.restarts > 0 || (effect.starts + effect.ends > 0 && effect.stays == 0)
@@ -84,7 +92,8 @@ impl Step {
         self.expects.needs.iter().any(|need| need.name == other.name)
     }
 
-    /// Returns whether it brings something that the first tasks of a new service may be missing.
+    /// True if the step runs a job or creates a long-running service, either of which the first tasks of a new service
+    /// may be waiting for.
     pub(crate) fn provides(&self) -> bool {
         self.is_job() || (self.creates_service() && self.expects.workload == Workload::Server)
     }

@@ -1,4 +1,12 @@
-//! The gates of a step as its plan states them, and what they wait for. The engine has a file for each, which asks it.
+//! The gates of a step as the plan states them, and what they wait for.
+//!
+//! A *gate* is a check that runs before a step, and at each observation after a service is updated. A gate passes,
+//! waits, fails, or asks the operator. The engine crate implements each gate in a file of its own, in `execute/gates/`.
+//!
+//! [`PlannedGate`] lists the gates that a plan stores: pulling the image, a backup, Patroni, Patroni's last leader,
+//! Spock's replication, the end of a control plane task, the commands in a member's labels, a probe and a canary. The
+//! executor also has gates that tag a local build to keep it, that check for two database servers on the same data, and
+//! that check for a job which is still running.
 
 use std::time::Duration;
 
@@ -13,60 +21,65 @@ use crate::swarm::{NodeId, Probe, ProbeAnswer, ServiceId};
 use crate::text::{clean, join_names};
 use crate::time::span;
 
-/// How long the subscriptions have to replicate after a restart. The control plane reads them every 5 s.
+/// How long a pgEdge database's subscriptions must keep replicating after a restart. The control plane reads their
+/// state every 5 s.
 pub const STEADY_REPLICATION: Duration = Duration::from_secs(10);
 
-/// Something that decides whether a step may begin, or is done.
+/// A check that decides whether a step may begin, or whether it is done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "gate", rename_all = "kebab-case")]
 pub enum PlannedGate {
     Pull(Pull),
     Backup(Backup),
-    /// One for each member of a Patroni cluster that the step stops.
+    /// Checks the Patroni cluster of a member that the step stops. A step has one such gate for each member.
     Patroni(MemberRule),
-    /// The start of a member of a stopped Patroni cluster waits until the one that led last leads again.
+    /// Delays the start of a member of a stopped Patroni cluster until the last leader leads again.
     Leader {
         leader: MemberService,
     },
-    /// The command in the label `pinnace.ready`, for each member that the step stops. No plan holds a command.
+    /// Runs the command in the label `pinnace.ready` for a member that the step stops. The plan never stores the
+    /// command itself.
     Ready(LabelledMember),
-    /// The same for `pinnace.step-down`.
+    /// Runs the command in the label `pinnace.step-down` for a member that the step stops.
     StepDown(LabelledMember),
-    /// For each instance of pgEdge that the step restarts, if the control plane answers.
+    /// Waits for the replication of a pgEdge instance that the step restarts. Planned only if the control plane
+    /// responds.
     Replication(ReplicationRule),
-    /// The control plane would take a rollback for the success of its task, and go on to the next db node.
+    /// Cancels the control plane's running task. Otherwise the control plane would mistake a rollback for success, and
+    /// go on to the next db node.
     Cancel(OpenTask),
     Probe(Probe),
     Canary(Canary),
 }
 
-/// The pull of the new image before the change stops any task.
+/// Pulls the new image before the change stops any task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pull {
-    /// The nodes that may get a task. The scheduler chooses among them only later.
+    /// All nodes that may get a task, because the scheduler chooses among them only later.
     pub nodes: Vec<NodeId>,
-    /// Set if the operator asked for it; otherwise the change goes on where no job can be made.
+    /// True if the operator asked for the pull. Otherwise the change continues without it if no helper job can be
+    /// created.
     #[serde(rename = "required")]
     pub is_required: bool,
 }
 
-/// The command in the label `pinnace.backup`, which runs before the change stops any task.
+/// Runs the command in the label `pinnace.backup` before the change stops any task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backup {
     pub timeout_seconds: u64,
 }
 
-/// The tasks that go first. The engine has no canary: it is made of an update policy with the longest delay, which replaces one
-/// batch and then waits.
+/// Updates only a few tasks first. Docker has no canaries, so pinnace sets an update policy with the longest possible
+/// delay, which replaces one batch and then waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Canary {
     pub tasks: u64,
-    /// The seconds after which the rest follows if nothing failed; `None` leaves that to an order.
+    /// The seconds after which the remaining tasks follow if nothing has failed; `None` waits for the operator.
     pub release_after: Option<u64>,
 }
 
 impl PlannedGate {
-    /// Returns its line in the plan, if it has one of its own.
+    /// Returns the gate's line in the plan; `None` if the gate has no line of its own.
     pub(super) fn describe(&self, step: &Step) -> Option<String> {
         match self {
             Self::Patroni(rule) if rule.switches_over && step.via().is_some() => {
@@ -112,7 +125,8 @@ impl PlannedGate {
 }
 
 impl Step {
-    /// Adds gates in the order in which they are asked: a canary is released only once all others have passed.
+    /// Adds gates, and sorts all gates into the order in which they run. The canary is last, so that it is released
+    /// only after all other gates have passed.
     pub(crate) fn add_gates(&mut self, gates: impl IntoIterator<Item = PlannedGate>) {
         self.gates.extend(gates);
         self.gates.sort_by_key(|gate| match gate {
@@ -145,22 +159,22 @@ impl Step {
         self.gates.iter().find_map(|gate| if let PlannedGate::Replication(rule) = gate { Some(rule) } else { None })
     }
 
-    /// Returns the members with the label `pinnace.ready` that it stops.
+    /// Returns the cluster members that the step stops and that have the label `pinnace.ready`.
     pub fn labelled_members(&self) -> impl Iterator<Item = &LabelledMember> {
         self.gates.iter().filter_map(|gate| if let PlannedGate::Ready(rule) = gate { Some(rule) } else { None })
     }
 
-    /// Returns whether it restarts a member of a cluster, which a gate then waits for.
+    /// True if the step restarts a cluster member, for which a gate then waits.
     pub fn is_member(&self) -> bool {
         self.image().is_some() && (self.members().next().is_some() || self.labelled_members().next().is_some())
     }
 
-    /// Returns whether it gives its service a build that is not known to work as a primary.
+    /// True if the step updates its service to a different image, which is not yet known to work as a primary.
     pub fn tries_build(&self) -> bool {
         self.action == StepAction::Update && self.image().is_some_and(|image| !image.keeps_image())
     }
 
-    /// Returns whether a gate looks after the cluster of a service that it stops.
+    /// True if one of the step's gates protects the cluster that `service` is a member of.
     pub(crate) fn guards(&self, service: &ServiceId) -> bool {
         self.gates.iter().any(|gate| match gate {
             PlannedGate::Patroni(rule) => rule.service == *service,
@@ -184,7 +198,7 @@ pub enum GateWait {
     Pulls { open: Vec<String>, all: usize },
     #[display("the backup command is running")]
     Backup,
-    /// What a cluster lacks, as its members say.
+    /// A database cluster is not ready. The text gives the reason that its members report.
     #[display("{_0}")]
     Cluster(String),
     #[display("waiting for its turn in the control plane's task")]
@@ -195,7 +209,7 @@ pub enum GateWait {
     Switchover { from: String, to: String },
     #[display("watching the new primary {member} for {}", span(*time))]
     NewPrimary { member: String, time: Duration },
-    /// `is_undecided` is set if the old tasks give the same answer.
+    /// A probe has not passed on a new task. `is_undecided` is true if the old tasks give the same answer.
     #[display("probe {probe} on a new task: {answer}")]
     Probe { probe: Probe, answer: ProbeAnswer, is_undecided: bool },
     #[display("the probe cannot run: {error}")]
@@ -208,7 +222,7 @@ pub enum GateWait {
     EarlierRun,
     #[display("still starting, and may be migrating data; the rollback waits for that")]
     FirstStart,
-    /// What a site lacks.
+    /// A site does not respond correctly yet. The text describes the problem.
     #[display("{_0}")]
     Site(String),
 }

@@ -1,9 +1,9 @@
-//! What a step costs the users of its service, in a few words.
+//! Summarizes the worst risk that a step poses to the users of its service.
 
 use super::Step;
 use super::note::{Rank, StepNote};
 
-/// The risks that are worth a place in a step's row, the worst first.
+/// The risks that are important enough to show in a step's row, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Impact {
     Down,
@@ -12,7 +12,7 @@ pub enum Impact {
 }
 
 impl Impact {
-    /// Returns the risk that a note with this code and rank names.
+    /// Maps a note's code and rank to a risk; `None` if the note describes none of these risks.
     pub(crate) fn of_note(code: &str, rank: Rank) -> Option<Self> {
         match code {
             _ if rank != Rank::Risk => None,
@@ -23,7 +23,7 @@ impl Impact {
         }
     }
 
-    /// Describes the risk for one step.
+    /// Returns the short text shown in a step's row.
     pub fn label(self) -> &'static str {
         match self {
             Self::Down => "down until it starts",
@@ -32,7 +32,7 @@ impl Impact {
         }
     }
 
-    /// Describes the worst risk of some steps, with the number of those that have it.
+    /// Describes the worst risk among `steps` and how many steps have it, such as `2 will be down`.
     pub fn worst<'a>(steps: impl IntoIterator<Item = &'a Step>) -> Option<String> {
         let all: Vec<Self> = steps.into_iter().filter_map(Step::impact).collect();
         let worst = *all.iter().min()?;
@@ -46,7 +46,7 @@ impl Impact {
 }
 
 impl Step {
-    /// Returns the worst risk of taking the step.
+    /// Returns the step's worst risk; `None` if the step has none, or is not carried out.
     pub fn impact(&self) -> Option<Impact> {
         if !self.action.is_active() {
             return None;
@@ -59,12 +59,12 @@ impl Step {
         self.notes.iter().any(|note| Impact::of_note(&note.code, note.rank) == Some(Impact::NoRollback))
     }
 
-    /// True if the operator has left the step out of its plan.
+    /// True if the operator excluded the step from the plan.
     pub fn is_left_out(&self) -> bool {
         self.notes.iter().any(|note| note.code == "left-out")
     }
 
-    /// Returns the note which says that some tasks of the service run throughout the step.
+    /// Returns the note that promises that some of the service's tasks keep running throughout the step.
     pub fn rolling_note(&self) -> Option<&StepNote> {
         let note = self.notes.iter().find(|note| ["rolling", "start-first"].contains(&note.code.as_str()));
         note.filter(|_| self.impact() != Some(Impact::Down))

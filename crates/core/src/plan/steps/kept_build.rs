@@ -1,13 +1,14 @@
-//! The tags under which pinnace keeps the images that a node has built. containerd's image store deletes an image when its last tag is
-//! built again, even if a service has its id.
+//! The tags with which pinnace keeps images that were built on a node.
+//!
+//! containerd's image store deletes an image when its last tag is rebuilt, even if a service refers to the image by id.
 
 use crate::plan::{ObjectStep, Step};
 use crate::reference::Digest;
 
 pub const KEPT_REPOSITORY: &str = "pinnace-kept";
-/// The number of a service's builds that keep their tag, beside those that a spec or a release has.
+/// How many builds of each service stay tagged, in addition to the builds that a spec or a release refers to.
 pub const KEPT_BUILDS: usize = 5;
-/// The digits of an id in a tag, as in `docker images`.
+/// How many hex digits of the image id go into a tag. `docker images` shows the same number.
 const DIGITS: usize = 12;
 
 pub fn kept_tag(service: &str, id: &Digest) -> String {
@@ -15,13 +16,13 @@ pub fn kept_tag(service: &str, id: &Digest) -> String {
     format!("{service}-{}", &digits[..DIGITS.min(digits.len())])
 }
 
-/// Returns the name of the service for which a tag keeps a build.
+/// Extracts the service's name from a tag that [`kept_tag`] made; `None` for a tag of another form.
 pub fn service_of_kept_tag(tag: &str) -> Option<&str> {
     tag.rsplit_once('-').filter(|(_, digits)| digits.len() == DIGITS).map(|(service, _)| service)
 }
 
 impl Step {
-    /// Returns the image that it gives to a service, which may be a new one.
+    /// Returns the image that the step gives to an existing or newly created service.
     pub fn new_image(&self) -> Option<&str> {
         match self.object() {
             Some(ObjectStep::CreateService { image, .. }) => Some(image),

@@ -1,4 +1,21 @@
-//! The steps of a plan. Each kind has its data, its words and its inverse here. The engine has one driver for each.
+//! The steps of a plan.
+//!
+//! A [`Step`] has the fields that every row of a plan shows, its gates, its notes, and a [`StepKind`]. A step can set
+//! an image or revision, send a request to pgEdge's control plane, set a number of replicas, edit a node, or create or
+//! remove something for a deploy.
+//!
+//! Each kind defines its data, its wording and how it is undone here, by implementing `Describe`. `rollout` judges a
+//! running step of each kind, and the engine crate has a driver for each kind. `stored::Unit` is only the form in which
+//! a step is stored.
+//!
+//! Start at [`Step`].
+//!
+//! - `image`, `scale`, `node`, `object` and `unknown`: the kinds of step.
+//! - `revision`, `rewrite` and `kept_build`: additions to an image step, for rollbacks, deploys and local builds.
+//! - `gate`: the checks before and after an update.
+//! - `note` and `impact`: what the plan tells the operator about a step.
+//! - `expectation`: what a deploy expects of a service.
+//! - `state`: how far a step has come while it is applied.
 
 pub mod expectation;
 pub mod gate;
@@ -27,47 +44,48 @@ use crate::swarm::{Naming, Node, NodeId, RollbackOrigin, Service, ServiceId, Unt
 use crate::text::clean;
 use crate::time::{SwarmTime, Time};
 
-/// Keys that a newer version wrote and this version does not know; they are kept.
+/// JSON keys that a newer pinnace wrote and this version does not know. They are written back unchanged.
 pub type UnknownKeys = Map<String, Value>;
 
-/// One step of a plan: what every row of a plan shows, and the data of its kind.
+/// One step of a plan. The fields are common to all steps, and `kind` holds the rest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
     /// The name of the service, or the host name of the node.
     pub name: String,
-    /// The shorter name within its group.
+    /// The short name within the group, such as `web` for the service `shop_web`.
     pub member: String,
     /// The hosts that the service's tasks run on, or would run on, joined by commas.
     pub hosts: String,
-    /// Whether the step is taken, and in which role.
+    /// Whether the step is an update, a rollback, unchanged or blocked.
     pub action: StepAction,
     pub notes: Vec<note::StepNote>,
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     pub kind: StepKind,
-    /// In the order in which they are asked.
+    /// The checks that the step must pass, in the order in which they run.
     pub gates: Vec<gate::PlannedGate>,
-    /// The estimated time until its tasks run; `None` if it is not taken, or an older pinnace planned it.
+    /// The estimated time until the step's tasks run; `None` if the step is not carried out, or an older pinnace
+    /// planned it.
     pub seconds: Option<u64>,
-    /// The part of that in which the engine only watches them.
+    /// The part of `seconds` during which Docker only monitors the new tasks.
     pub monitor_seconds: Option<u64>,
-    /// The steps of one wave go together, and go back together; `None` if it goes alone.
+    /// Steps with the same wave number are applied together and rolled back together; `None` if the step runs alone.
     pub wave: Option<u32>,
-    /// Only a deploy or a hotfix sets it.
+    /// What a deploy or a hotfix expects of the service. Other plans leave the default.
     pub expects: expectation::Expectation,
-    /// Set if its node has built its image, which gets a tag of pinnace first.
+    /// True if the image was built on its node. pinnace first gives the image an extra tag, so that a rebuild does not
+    /// delete it.
     pub keeps_build: bool,
     pub form: StepForm,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
 }
 
-/// What a step does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepKind {
     /// Gives a service an image or an earlier revision, restarts its tasks, or leaves it as it is.
     Image(ImageStep),
-    /// Has pgEdge's control plane give a service an image.
+    /// Asks pgEdge's control plane to give a service an image.
     ControlPlane(DelegatedStep),
     /// Sets the number of replicas of a service.
     Scale(ScaleStep),
@@ -75,26 +93,26 @@ pub enum StepKind {
     Node(NodeStep),
     /// Creates or removes something for a stack file.
     Object(object::ObjectStep),
-    /// Does what only a newer pinnace knows.
+    /// A step that only a newer pinnace knows how to apply.
     Unknown(UnknownStep),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelegatedStep {
-    /// Several steps may share it.
+    /// The request to the control plane. Several steps may share one request.
     pub request: Box<Delegation>,
-    /// What the service is expected to get, and its direct way back.
+    /// The image that the service is expected to get, and what is needed to roll it back without the control plane.
     pub image: ImageStep,
 }
 
-/// How a step is stored.
+/// How a step is serialized, which depends on the plan's format version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepForm {
-    /// Its kind follows from its keys.
+    /// Formats 1 and 2: the step's kind is inferred from its keys.
     Untagged,
-    /// It names its kind, with a prefix for its gates.
+    /// Format 3: the step names its kind, with a prefix for its gates.
     Tagged,
-    /// It names its kind, and lists its gates.
+    /// Format 4 and later: the step names its kind, and lists its gates.
     Gated,
 }
 
@@ -108,24 +126,24 @@ impl StepForm {
     }
 }
 
-/// What every kind of step says about itself. Views, verbs and the executor's decisions know steps only through this.
+/// The behavior that every kind of step implements. Views, commands and the executor's decisions see steps only through
+/// this trait.
 trait Describe {
-    /// Returns what the step acts on.
     fn target(&self) -> Target<'_>;
 
-    /// Returns the word for a step that is taken: `scale`, `drain`.
+    /// Returns the word for a step that is carried out, such as `scale` or `drain`.
     fn label(&self, action: StepAction) -> &'static str;
 
-    /// Returns the value before and after in words; `image` words an image reference.
+    /// Returns the values before and after the step, for display. `image` formats an image reference.
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values;
 
-    /// Returns how the step is taken back once it is done.
+    /// Returns whether and how the step can be undone once it is done.
     fn inverse(&self) -> Inverse;
 
-    /// Returns the command that does the same without pinnace.
+    /// Returns the Docker CLI command that is equivalent to the step.
     fn command(&self, step: &Step) -> String;
 
-    /// Returns the name by which an operator knows the target.
+    /// Returns the name by which an operator knows the step's service or node.
     fn title<'a>(&self, step: &'a Step) -> &'a str {
         &step.name
     }
@@ -135,7 +153,7 @@ trait Describe {
         step.effect.describe()
     }
 
-    /// Returns the words for its tasks while it is taken in a direction.
+    /// Returns the labels for the step's new and other tasks, while the step runs in the given direction.
     fn task_words(&self, _: Direction) -> TaskWords {
         TaskWords::REPLACED
     }
@@ -145,7 +163,7 @@ trait Describe {
         self.service().map(|service| service.id).into_iter().collect()
     }
 
-    /// Returns what a step on a service knows of it.
+    /// Returns the step's service and its images; `None` if this kind of step has no such data.
     fn service(&self) -> Option<StepService<'_>> {
         None
     }
@@ -155,23 +173,23 @@ trait Describe {
         None
     }
 
-    /// Returns which of the step's values its target has now.
+    /// Checks whether the service or node currently has the value from before the step, the value from after it, or
+    /// both.
     fn held_by(&self, _: EditedObject<'_>) -> HeldValues {
         HeldValues::default()
     }
 }
 
-/// What a step acts on.
+/// The service or node that a step acts on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target<'a> {
     Service(&'a ServiceId),
     Node(&'a NodeId),
-    /// Nothing in the swarm.
+    /// The step acts on no existing service or node.
     Nothing,
 }
 
 impl<'a> Target<'a> {
-    /// Returns the engine's id of the service or node.
     pub fn id(self) -> Option<&'a str> {
         match self {
             Self::Service(id) => Some(id),
@@ -181,7 +199,7 @@ impl<'a> Target<'a> {
     }
 }
 
-/// The target of a step, as last read.
+/// The service or node that a step edits, as last read from Docker.
 #[derive(Clone, Copy, Debug)]
 pub enum EditedObject<'a> {
     Service(&'a Service),
@@ -189,7 +207,7 @@ pub enum EditedObject<'a> {
 }
 
 impl<'a> EditedObject<'a> {
-    /// Returns the hash of the fields of its spec that no step edits.
+    /// Returns the hash of the spec's fields that no step edits.
     pub(crate) fn rest(self) -> &'a UntouchedHash {
         match self {
             Self::Service(service) => &service.rest,
@@ -197,7 +215,7 @@ impl<'a> EditedObject<'a> {
         }
     }
 
-    /// Returns the time at which the managers last wrote it, by their clock.
+    /// Returns when the managers last wrote the service or node, by the managers' clock.
     pub(crate) fn written(self) -> Option<SwarmTime> {
         match self {
             Self::Service(service) => service.updated.map(|at| service.clock_offset.to_swarm(at)),
@@ -205,7 +223,7 @@ impl<'a> EditedObject<'a> {
         }
     }
 
-    /// Returns its version index.
+    /// Returns Docker's version index of the service or node.
     pub(crate) fn index(self) -> u64 {
         match self {
             Self::Service(service) => service.index,
@@ -213,13 +231,13 @@ impl<'a> EditedObject<'a> {
         }
     }
 
-    /// Returns whether the engine rolled it back on its own.
+    /// True if Docker rolled the service back automatically.
     pub fn engine_went_back(self) -> bool {
         matches!(self, Self::Service(service) if service.rollback() == Some(RollbackOrigin::Engine))
     }
 }
 
-/// What a step changes, in words.
+/// The values before and after a step, formatted for display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Values {
     /// The value before: `3 replicas`.
@@ -228,79 +246,75 @@ pub struct Values {
     pub to: String,
 }
 
-/// The words that tell the tasks of a running step apart.
+/// The labels that tell the tasks of a running step apart, such as `new` and `old`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TaskWords {
-    /// For the tasks that the step leads to.
+    /// The label for the tasks that should run after the step.
     pub target: &'static str,
     pub other: &'static str,
 }
 
 impl TaskWords {
-    /// The words where new tasks replace old ones.
+    /// The labels for a step that replaces old tasks with new ones.
     pub const REPLACED: Self = Self { target: "new", other: "old" };
 }
 
-/// Which of a step's values its target has; a redeploy's target has both.
+/// Whether a service or node currently has a step's old value or its new value. In a redeploy, the service has both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HeldValues {
-    /// Set if it has the value from before the step.
+    /// True if the service or node has the value from before the step.
     pub before: bool,
-    /// Set if it has the value that the step leads to.
+    /// True if the service or node has the value that the step sets.
     pub after: bool,
 }
 
-/// How a step that is done is taken back.
+/// Whether and how a finished step can be undone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Inverse {
-    /// By restoring the values from before it, also automatically when a later step fails.
+    /// The earlier values are restored. This also happens automatically when a later step fails.
     Restore,
-    /// Not automatically, because it left nothing to restore.
+    /// The step is not undone automatically, because it left nothing to restore.
     Needless,
-    /// Only on an operator's order, for this reason.
+    /// The step is undone only if an operator asks. The string gives the reason.
     OnOrder(&'static str),
-    /// Never, whether it is done or failed; the other steps go back without it.
+    /// The step is never undone, whether it succeeded or failed. The other steps are rolled back without it.
     Stays,
-    /// Not at all.
+    /// The step cannot be undone at all, such as the removal of a node.
     Impossible,
 }
 
-/// What a step edits in a spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SpecChange<'a> {
     /// The edited fields, with their values before and after.
     pub edits: &'a [SpecEdit],
-    /// The hash of all other fields.
+    /// The hash of the spec's fields that are not edited.
     pub rest: &'a UntouchedHash,
 }
 
-/// What a step on a service knows of it, whether or not it changes the image.
+/// The service of a step and its images. Scale steps have this data too, although they keep the image.
 #[derive(Clone, Copy, Debug)]
 pub struct StepService<'a> {
     pub id: &'a ServiceId,
-    /// The image before the step.
     pub from: &'a SpecImage,
-    /// The image after it.
     pub to: &'a SpecImage,
-    /// How the image before had fared when the plan was made.
+    /// Whether the image `from` was known to work or to fail when the plan was made.
     pub fared: ImageRecord,
     /// The nodes that new tasks may run on.
     pub lands: &'a [CandidateNode],
 }
 
-/// How an image has fared in a service; nothing is set that is not known.
+/// What is known about how an image has behaved in a service. A field is false if the answer is unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ImageRecord {
-    /// Set if it is proven to run there.
+    /// True if the image is proven to run in the service.
     pub ran: bool,
-    /// Set if it is known to fail there.
+    /// True if the image is known to fail in the service.
     pub failed: bool,
-    /// Set if its tasks were meant to end. Docker soon forgets the run that showed it.
+    /// True if the image's tasks were meant to exit. This is stored because Docker soon forgets the run that showed it.
     pub is_job: bool,
 }
 
 impl Step {
-    /// Creates a step without notes or an effect on tasks.
     pub fn new(name: &str, action: StepAction, kind: StepKind) -> Self {
         Self {
             name: name.to_owned(),
@@ -332,7 +346,6 @@ impl Step {
         }
     }
 
-    /// Returns what the step acts on.
     pub fn target(&self) -> Target<'_> {
         self.described().target()
     }
@@ -346,20 +359,21 @@ impl Step {
         if self.action.is_active() { self.described().label(self.action) } else { self.action.label() }
     }
 
-    /// Returns the value before and after in words; `image` words an image reference.
+    /// Returns the values before and after the step, for display. `image` formats an image reference.
     pub fn values(&self, image: impl Fn(&str) -> String) -> Values {
         self.described().values(&image)
     }
 
-    /// Returns the value before and after in words, unless it is an image: those have a layout of their own.
+    /// Returns the values before and after the step, for display; `None` for an image step, because images have their
+    /// own layout.
     pub fn plain_values(&self) -> Option<Values> {
         self.image().is_none().then(|| self.values(clean))
     }
 
-    /// Returns how the step is taken back once it is done.
+    /// Returns whether and how the step can be undone once it is done.
     pub fn inverse(&self) -> Inverse {
         match self.described().inverse() {
-            // The old job would run against what the new one has done.
+            // The old job would run against the results of the new job.
             _ if self.is_job() => Inverse::Stays,
             // Each restart of a database is a risk of its own.
             Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member has rejoined its cluster"),
@@ -373,17 +387,18 @@ impl Step {
         }
     }
 
-    /// Returns whether the control plane is to write into its spec what the service runs already.
+    /// True if the step only makes pgEdge's control plane record the image that the service already runs.
     pub(crate) fn only_edits_database_spec(&self) -> bool {
         self.via().is_some() && self.image().is_some_and(ImageStep::keeps_image)
     }
 
-    /// Returns the request to the control plane that carries the step out.
+    /// Returns the request to pgEdge's control plane that carries out the step; `None` if pinnace applies the step
+    /// itself.
     pub fn via(&self) -> Option<&Delegation> {
         if let StepKind::ControlPlane(step) = &self.kind { Some(&step.request) } else { None }
     }
 
-    /// Returns whether the control plane's spec gets the image that the service has already, so that it likely keeps running.
+    /// True if the control plane's spec gets the image that the service already has, so the tasks likely keep running.
     pub(crate) fn only_corrects_spec(&self) -> bool {
         self.via().is_some() && self.effect.may_keep
     }
@@ -393,12 +408,13 @@ impl Step {
         self.image().and(self.members().next())
     }
 
-    /// Returns the role that this member had when the plan was made.
+    /// Returns the role, at the time of planning, of the Patroni member that the step restarts.
     pub fn role(&self) -> Option<PlannedRole> {
         Some(self.member_rule()?.role)
     }
 
-    /// Describes a request that the step before does not share, and the step's gates, a line each.
+    /// Describes the step's control plane request and its gates, one per line. A request that the step `before` shares
+    /// is not repeated.
     pub(super) fn prelude(&self, before: Option<&Self>) -> Vec<String> {
         let mut lines = Vec::new();
         if let Some(request) = self.via()
@@ -415,7 +431,7 @@ impl Step {
         lines
     }
 
-    /// Returns the command that does the same without pinnace.
+    /// Returns the Docker CLI command that is equivalent to the step, preceded by its gates as shell comments.
     pub fn command(&self) -> String {
         let mut lines: Vec<String> = self.prelude(None).iter().map(|line| format!("# {line}")).collect();
         if self.via().is_none() {
@@ -424,7 +440,7 @@ impl Step {
         lines.join("\n")
     }
 
-    /// Returns the name by which an operator knows the target.
+    /// Returns the name by which an operator knows the step's service or node.
     pub fn title(&self) -> &str {
         self.described().title(self)
     }
@@ -434,21 +450,23 @@ impl Step {
         if self.action == StepAction::None { String::new() } else { self.described().effect(self) }
     }
 
-    /// Returns the words for its tasks while it is taken in a direction.
+    /// Returns the labels for the step's new and other tasks, while the step runs in `direction`.
     pub fn task_words(&self, direction: Direction) -> TaskWords {
         self.described().task_words(direction)
     }
 
-    /// Returns the nodes that new tasks may run on, if that is worth saying. That a new image never ran is expected; of an image
-    /// without its registry, a finding says it already.
+    /// Returns the nodes that new tasks may run on, if showing which of them have the image is useful.
+    ///
+    /// A new image is expected never to have run anywhere. For an image that no registry confirms, a finding already
+    /// covers the nodes.
     pub fn notable_lands(&self) -> Option<&[CandidateNode]> {
         let lands = self.service()?.lands;
         let is_news = lands.iter().any(|land| land.ran) || self.action == StepAction::Rollback;
         (is_news && !lands.is_empty() && self.image().is_none_or(|image| image.unchecked.is_none())).then_some(lands)
     }
 
-    /// Returns the member's name, with the host if only that tells the instances of a member apart. A new task of any other
-    /// service can run elsewhere.
+    /// Returns the short name, such as `web`. The host is added, as in `n1 on host-2`, only where it tells the
+    /// instances of a database member apart, because the tasks of other services can move.
     pub fn short_name(&self) -> String {
         let member = clean(&self.member);
         let is_one = !self.hosts.is_empty() && !self.hosts.contains(',');
@@ -471,7 +489,7 @@ impl Step {
         self.described().touched()
     }
 
-    /// Returns what a step on a service knows of it.
+    /// Returns the step's service and its images; `None` unless this is an image or scale step.
     pub fn service(&self) -> Option<StepService<'_>> {
         self.described().service()
     }
@@ -481,18 +499,17 @@ impl Step {
         self.described().spec()
     }
 
-    /// Returns the edited fields of the target's spec.
     pub fn edits(&self) -> &[SpecEdit] {
         self.spec().map_or(&[], |spec| spec.edits)
     }
 
-    /// Returns which of the step's values its target has now.
+    /// Checks whether `object` currently has the value from before the step, the value from after it, or both.
     pub(crate) fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
         self.described().held_by(object)
     }
 }
 
-/// Whether a step is taken, and in which role.
+/// Whether a step is carried out, and if so, whether it counts as an update or as a rollback.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
@@ -501,29 +518,28 @@ pub enum StepAction {
     #[default]
     #[strum(serialize = "no change")]
     None,
-    /// A rollback to what the service had before. Stored edits of pins and redeploys can have it too, for an image that ran
-    /// before: they are updates.
+    /// A rollback to what the service had before. Stored pin edits and redeploys can also have this action, for an
+    /// image that ran before; those steps count as updates.
     #[serde(rename = "back")]
     Rollback,
     /// Any other edit: another image, a restart, a number of replicas, a node's setting.
     #[serde(rename = "new")]
     Update,
-    /// A change that an error prevents.
+    /// The step is not carried out, because the plan has an error about it.
     Blocked,
 }
 
 impl StepAction {
-    /// Returns whether the action posts an update of the service.
+    /// True if a step with this action is carried out.
     pub fn is_active(self) -> bool {
         matches!(self, Self::Rollback | Self::Update)
     }
 
-    /// Returns the action's word in JSON.
+    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         if self == Self::None { "none" } else { self.label() }
     }
 
-    /// Returns the action's label for display.
     pub fn label(self) -> &'static str {
         self.into()
     }
@@ -539,7 +555,7 @@ pub struct SpecImage {
 }
 
 impl SpecImage {
-    /// Creates the pair from a reference, with the digest that the reference contains, if any.
+    /// Takes the digest from the reference `image`, if the reference contains one.
     pub fn new(image: &str) -> Self {
         Self { image: image.to_owned(), digest: crate::reference::digest_of(image) }
     }
@@ -550,15 +566,15 @@ impl SpecImage {
 pub struct TaskImpact {
     /// The number of tasks that are replaced.
     pub restarts: u64,
-    /// The number of tasks that already match the target and keep running.
+    /// The number of tasks that already match the new spec and keep running.
     pub stays: u64,
     /// The number of tasks that are added; since format version 2.
     #[serde(default, skip_serializing_if = "is_default")]
     pub starts: u64,
-    /// The number of tasks that end without a successor; since format version 2.
+    /// The number of tasks that stop without being replaced; since format version 2.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ends: u64,
-    /// Set if the engine may keep some of the tasks that are counted as replaced.
+    /// True if Docker may keep some of the tasks that `restarts` counts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_keep: bool,
 }
@@ -578,7 +594,7 @@ impl TaskImpact {
         }
     }
 
-    /// Describes only the tasks that do not stay: `3 tasks restart, 1 starts`.
+    /// Describes the tasks that restart, start or end, such as `3 tasks restart, 1 starts`.
     pub fn moves(self) -> String {
         let mut parts = Vec::new();
         for (count, verb) in [(self.restarts, "restart"), (self.starts, "start"), (self.ends, "end")] {
@@ -596,13 +612,13 @@ impl TaskImpact {
         parts.join(", ")
     }
 
-    /// Returns the words before the number of tasks that restart.
+    /// Returns the prefix `up to ` if the number of restarts is only an upper bound, and an empty string otherwise.
     pub(crate) fn at_most(self) -> &'static str {
         if self.may_keep { "up to " } else { "" }
     }
 }
 
-/// Tells serde which values to leave out.
+/// Used with serde's `skip_serializing_if` to omit default values.
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -614,9 +630,10 @@ pub struct CandidateNode {
     pub node: String,
     /// The number of the service's tasks on the node now.
     pub tasks: u64,
-    /// Set when the new image is known to have been on the node: it is then cached, unless pruned.
+    /// True if the new image is known to have been on the node. The image is then cached, unless it was pruned.
     pub ran: bool,
-    /// The time when it was last known to be there; absent if a task runs it there now, or if the time is unknown.
+    /// When the new image was last known to be on the node; `None` if a task still runs it there, or if the time is
+    /// unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
 }

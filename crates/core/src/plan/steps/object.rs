@@ -1,5 +1,7 @@
-//! The steps of a deploy that edit no spec: they create something, remove a service, give one a login, or only watch it or its site.
-//! None is taken back.
+//! The steps of a deploy that edit no spec. They create a resource or service, remove a service, send registry
+//! credentials, or only watch a service or a site.
+//!
+//! None of these steps is ever rolled back.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +15,7 @@ use crate::swarm::id::ServiceId;
 use crate::text::sanitize::{clean, quoted};
 use crate::timeline::Workload;
 
-/// The step has the name of its object.
+/// A step that edits no spec. `Step::name` names the resource, service or site that the step acts on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "does", rename_all = "kebab-case")]
 pub enum ObjectStep {
@@ -23,7 +25,7 @@ pub enum ObjectStep {
     Relabel {
         resource: Resource,
     },
-    /// `spec` is a hash.
+    /// Creates a service. `spec` is the hash of its spec.
     CreateService {
         image: String,
         spec: String,
@@ -31,36 +33,37 @@ pub enum ObjectStep {
     Login {
         service: ServiceId,
     },
-    /// Sends the spec as it is, which continues an update that Docker has paused.
+    /// Posts the spec unchanged, which resumes an update that Docker has paused.
     Finish {
         service: ServiceId,
     },
     RemoveService {
         service: ServiceId,
-        /// The service that takes one of its ports. It is then removed just before that one starts.
+        /// The name of a service that needs one of the removed service's ports. The removal then happens just before
+        /// that service starts.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         makes_way_for: Option<String>,
     },
-    /// Waits until a service works with the spec that it has.
+    /// Waits until a service works, without changing its spec.
     Watch {
         reason: WatchReason,
         image: String,
         template: UntouchedHash,
     },
-    /// Asks the site that the step is named after. Only the process that planned it has the whole address.
+    /// Checks that the site in the step's name responds. Only the process that made the plan has the full URL.
     Verify,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WatchReason {
-    /// It worked before, and uses something that the deploy disturbs.
+    /// The service worked before, and depends on a service that the deploy disturbs.
     Client,
-    /// Nobody has seen its last rollout or run to the end.
+    /// The service's last rollout or run has not been seen to finish.
     Unproven,
 }
 
-/// What a stack has beside its services.
+/// The kinds of object that a stack has besides its services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
@@ -76,16 +79,17 @@ impl Resource {
     }
 }
 
-/// The order in which a deploy works. A stage is begun only if all before it is done.
+/// The stages of a deploy, in order. A stage begins only when all earlier stages are done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Stage {
     Resources,
     Services,
     Clients,
     Sites,
-    /// From here on the release works, and no failure takes it back.
+    /// Updates the periodic services. From this stage on the deploy counts as working, and a failure does not roll it
+    /// back.
     Periodic,
-    /// These send the spec as it is, which overwrites the previous one.
+    /// Posts unchanged specs, for example to send registry credentials. Each post overwrites Docker's previous spec.
     Logins,
     Removals,
 }
@@ -188,7 +192,7 @@ impl Step {
         if let StepKind::Object(object) = &self.kind { Some(object) } else { None }
     }
 
-    /// Returns the word for one of its states.
+    /// Returns the word to show for `state` in this kind of step, such as `creating` instead of `updating`.
     pub fn state_word(&self, state: StepState, is_refused: bool) -> &'static str {
         match (self.object(), state) {
             (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
@@ -217,7 +221,7 @@ impl Step {
         matches!(self.object(), Some(ObjectStep::Finish { .. }))
     }
 
-    /// Returns whether it sends a login for lack of which tasks are missing.
+    /// True if the step sends registry credentials to a service whose tasks cannot start without them.
     pub fn mends_by_login(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Login { .. })) && self.effect.starts > 0
     }
@@ -238,12 +242,13 @@ impl Step {
         self.stage() == Stage::Clients
     }
 
-    /// Returns whether it writes a server or a job. After those, nothing that a deploy writes is waited for.
+    /// True if the step writes a long-running service or a job. The deploy does not wait for anything that it writes in
+    /// later stages.
     pub fn rolls_out(&self) -> bool {
         self.stage() == Stage::Services && !self.only_watches()
     }
 
-    /// Returns whether it creates, edits or removes a service.
+    /// True if the step creates, edits or removes a service.
     pub fn changes_service(&self) -> bool {
         self.rolls_out() || matches!(self.stage(), Stage::Periodic | Stage::Removals)
     }

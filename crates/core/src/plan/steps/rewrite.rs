@@ -1,6 +1,7 @@
-//! What a stack file or a hotfix changes in a service, beside what every step about an image has.
+//! The extra data of an image step that comes from a stack file or a hotfix, which can change any part of a spec.
 //!
-//! The new spec is only in the memory of the process that proposed it. A step names the parts, and knows both specs by hashes.
+//! Only the process that made the proposal has the new spec, in memory. The step names the changed parts, and
+//! identifies the old and new spec by hashes.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,37 +14,41 @@ use crate::timeline::Workload;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rewrite {
     pub changes: Vec<PartChange>,
-    /// The changed fields that can hold no secret, with their values: mode, ports, policies, and the stack's name for the image.
+    /// The changed fields that cannot contain a secret, with their values: mode, ports, policies, and the stack's name
+    /// for the image.
     pub settings: Vec<SpecEdit>,
     pub replaces: Replaced,
     pub from: RewriteEnd,
     pub to: RewriteEnd,
-    /// The networks, secrets and configs of the spec before. The hashes leave out all other ids, which may not exist yet.
+    /// The ids of the networks, secrets and configs in the old spec. The hashes leave out all other ids, because those
+    /// objects may not exist yet.
     pub known_ids: Vec<String>,
-    /// Whether the revision before worked; `None` if that is not known.
+    /// Whether the revision that is replaced worked; `None` if that is not known.
     pub origin_worked: Option<bool>,
-    /// Set if a scheduler may change the replicas and the force counter at any time. The hashes leave those out.
+    /// True if an external scheduler may change the replicas and the force counter at any time. The hashes then leave
+    /// out both fields.
     #[serde(default, skip_serializing_if = "super::is_default")]
     pub is_scheduled: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RewriteEnd {
-    /// The hash of the template and the changed settings.
+    /// The hash of the task template and the changed settings.
     pub spec: String,
-    /// The same together with the labels, of which tasks keep no copy.
+    /// The hash of the task template, the changed settings and the service's labels. Tasks keep no copy of those
+    /// labels.
     pub labelled: String,
     pub revision: SpecCopy,
 }
 
-/// Which tasks the engine replaces.
+/// Which tasks Docker replaces when it gets the new spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Replaced {
     None,
-    /// Those on a node that the new constraints refuse.
+    /// Only the tasks on nodes that the new constraints exclude.
     Misplaced,
-    /// All, although they have the same template afterwards.
+    /// All tasks, because the ports change, although the task template stays the same.
     ForPorts,
     ForTemplate,
 }
@@ -68,7 +73,8 @@ pub enum PartEdit {
     Reordered,
 }
 
-/// A line of a difference: `environment`, and `FEATURE_X added, DB_URL changed`.
+/// One row in the list of a step's changes, such as the word `environment` with the detail
+/// `FEATURE_X added, DB_URL changed`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeRow {
     pub word: String,
@@ -87,7 +93,7 @@ impl PartChange {
         clean(format!("{} {what}", self.key.name).trim_start())
     }
 
-    /// Names some parts: `environment DB_URL, MODE · memory`.
+    /// Lists the changed parts in one line, such as `environment DB_URL, MODE · memory`.
     pub(crate) fn join<'a>(changes: impl IntoIterator<Item = &'a Self>) -> String {
         clean(&join_parts(changes.into_iter().map(|change| (change.word.as_str(), change.key.name.as_str()))))
     }
@@ -102,12 +108,12 @@ impl Rewrite {
         self.changes.iter().filter(|change| change.key.path != IMAGE && change.key.path != PLATFORMS)
     }
 
-    /// Returns whether the revision changes in more than its image.
+    /// True if the task template or the ports change in more than the image.
     pub(crate) fn has_other_parts(&self) -> bool {
         self.beside_image().any(|change| change.key.is_in_template() || change.key.path == PORTS)
     }
 
-    /// Lists the parts of the revision that change beside the image, as a rollback does.
+    /// Lists the changed parts of the revision other than the image, in the form that rollbacks use.
     pub(crate) fn parts(&self) -> Vec<PlannedPart> {
         let is_part = |change: &&PartChange| match change.key.path.as_str() {
             FORCE => false,
@@ -138,13 +144,14 @@ impl Step {
         self.image()?.rewrite.as_deref()
     }
 
-    /// Lists what the values of a step do not say, a field each: `memory 256 MiB → 512 MiB`.
+    /// Returns one line for each changed field, such as `memory 256 MiB → 512 MiB`. Empty for a scale step, whose
+    /// values already show the change.
     pub fn change_lines(&self) -> Vec<String> {
         let rows = if self.replicas().is_some() { Vec::new() } else { self.changes() };
         rows.iter().map(|row| format!("{} {}", row.word, row.detail).trim_end().to_owned()).collect()
     }
 
-    /// Returns the difference that a step of a deploy or a hotfix makes, a row for each field.
+    /// Lists what a step of a deploy or a hotfix changes, with one row for each field.
     pub fn changes(&self) -> Vec<ChangeRow> {
         if let StepKind::Object(object) = &self.kind {
             return vec![object.row()];

@@ -1,4 +1,4 @@
-//! How far a step has come, and in which direction it goes.
+//! The state of a step while a plan is applied, and whether the step is going forward or being rolled back.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,7 @@ pub enum StepState {
     /// The update is being posted, or its rollout is being watched.
     #[serde(rename = "p")]
     Updating,
-    /// Converged on the target.
+    /// The step was applied, and its rollout has finished.
     #[serde(rename = "d")]
     Done,
     /// The rollback is being posted, or its rollout is being watched.
@@ -21,16 +21,17 @@ pub enum StepState {
     /// Rolled back to the original values.
     #[serde(rename = "U")]
     RolledBack,
-    /// Failed; the service may have the new spec.
+    /// The step failed. The service may still have the new spec.
     #[serde(rename = "f")]
     Failed,
-    /// Superseded: another tool changed the service.
+    /// Another tool changed the service.
     #[serde(rename = "o")]
     Superseded,
 }
 
 impl StepState {
-    /// Returns its word for a reader, who must not take a refusal for a rollback.
+    /// Returns the state's name for display. A step that failed without changing anything is `refused` rather than
+    /// `rolled-back`.
     pub fn word(self, is_refused: bool) -> &'static str {
         if is_refused && self == Self::RolledBack { "refused" } else { self.label() }
     }
@@ -45,7 +46,7 @@ impl StepState {
         (Self::Superseded, 'o', "superseded"),
     ];
 
-    /// Returns whether the step has no result yet.
+    /// True if the step has not begun or is still in progress.
     pub fn is_open(self) -> bool {
         matches!(self, Self::Untouched | Self::Updating | Self::RollingBack)
     }
@@ -60,21 +61,19 @@ impl StepState {
         Self::ALL.iter().find(|(state, ..)| *state == self).map_or("untouched", |(.., word)| word)
     }
 
-    /// Returns the state of a letter; `None` if the letter is unknown.
+    /// Parses a letter from a ticket; `None` if the letter is unknown.
     pub(crate) fn from_letter(letter: char) -> Option<Self> {
         Self::ALL.iter().find(|(_, l, _)| *l == letter).map(|(state, ..)| *state)
     }
 }
 
-/// The direction of a POST: forward to the plan's target, or back to the original values.
+/// Whether a step is being applied, or rolled back to its original values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, derive_more::Display)]
 pub enum Direction {
-    /// Forward to the target.
     #[default]
     #[serde(rename = "to")]
     #[display("to")]
     Forward,
-    /// Back to the original values.
     #[serde(rename = "back")]
     #[display("back")]
     Back,

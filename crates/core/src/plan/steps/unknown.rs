@@ -1,4 +1,5 @@
-//! A step with a kind or a gate that a newer pinnace added. It is shown and kept as it is stored, and never taken.
+//! A step with a kind or a gate that a newer pinnace added. Such a step is shown and preserved as stored, but never
+//! applied.
 
 use serde_json::{Map, Value};
 
@@ -7,9 +8,9 @@ use crate::text::sanitize::clean;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownStep {
-    /// The name of its kind, or of the gate.
+    /// The name of the unknown kind or gate.
     pub kind: String,
-    /// The whole step, as it is stored.
+    /// The step's complete JSON object, so that it can be written back unchanged.
     pub stored: Map<String, Value>,
 }
 

@@ -1,5 +1,7 @@
-//! How format 3 holds gates: under keys of their own, and as a prefix of the kind, so that a program without them refuses the step.
-//! Nothing is added here.
+//! Stores gates the way format 3 does: under separate keys, and as a prefix of the step's kind. The prefix makes a
+//! pinnace without those gates refuse the step.
+//!
+//! This format is frozen, so do not add new gates here.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -31,7 +33,8 @@ pub(super) fn prefixed(kind: &str, step: &Step) -> Option<String> {
     }
 }
 
-/// Returns the care that no program may leave out, as a plan's id has it.
+/// Returns the precautions that no pinnace version may skip (a required pull, a canary, a probe), in the form that the
+/// plan's id hashes.
 pub(super) fn binding_care(step: &Step) -> Option<Value> {
     let pulls = step.pull().is_some_and(|pull| pull.is_required);
     (pulls || step.canary().is_some() || step.probe().is_some()).then(|| json!([pulls, step.canary(), step.probe()]))
@@ -46,7 +49,7 @@ pub(super) struct Care {
     pub canary: Option<Canary>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub probe: Option<Probe>,
-    /// It is no gate, and stands here in every format.
+    /// Whether the new tasks have a health check. This is not a gate, and is stored here in every format.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_check: Option<bool>,
 }

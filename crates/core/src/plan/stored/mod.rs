@@ -1,8 +1,10 @@
-//! The stored form of a step: one flat object with the keys of all kinds. The journal, saved plans, `--json` and the id of a plan
-//! all use it, and nothing else does.
+//! Serializes a step as a `Unit`, which is one flat object with the keys of all kinds of step. The journal, saved
+//! plans, `--json` and the plan's id use this form, and nothing else does.
 //!
-//! In formats 1 and 2 the kind follows from the keys. Format 3 names it in `kind`, and format 4 also lists the `gates`. Of a step
-//! with a kind or a gate that a program does not know, it reads only what every row of a plan shows.
+//! In formats 1 and 2, the kind is inferred from the keys. Format 3 names the kind in `kind`, and format 4 also lists
+//! the `gates`. If a step has an unknown kind or gate, pinnace reads only the fields that every row of a plan shows.
+//!
+//! Start at `Unit`. `format_3.rs` stores gates the way format 3 did, and `notes.rs` stores notes.
 
 mod format_3;
 mod notes;
@@ -23,24 +25,23 @@ use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
 use crate::timeline::Workload;
 
-/// The kind of object that a unit edits.
+/// Whether a stored step edits a service or a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum UnitObject {
-    /// A service, whose spec is edited.
     #[default]
     Service,
-    /// A node; since format version 2.
+    /// Supported since format version 2.
     Node,
 }
 
-/// A stored step. docs/reference/json.md describes the keys.
+/// A step in the form in which it is stored. `docs/reference/json.md` describes the keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub(super) struct Unit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     kind: Option<String>,
-    /// For a node, `service` and `service_id` are its host name and id, and the images are empty.
+    /// For a node, `service` holds the host name, `service_id` holds the node's id, and the images are empty.
     #[serde(default, skip_serializing_if = "super::steps::is_default")]
     object: UnitObject,
     service: String,
@@ -153,9 +154,9 @@ fn tag(step: &Step) -> Option<String> {
     }
 }
 
-/// Returns the oldest format whose programs do the same with a step as this one.
+/// Returns the oldest format in which older pinnace versions would apply the step exactly as this version does.
 pub(super) fn oldest_format(step: &Step) -> u32 {
-    // The control plane takes part in the step, or a gate of format 3 that must not be left out.
+    // The step involves the control plane, or has a format 3 gate that must not be skipped.
     let has_party = format_3::prefixed(kind(step), step).is_some();
     let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
     let asks_control_plane = |gate: &PlannedGate| matches!(gate, PlannedGate::Replication(_) | PlannedGate::Cancel(_));
@@ -187,7 +188,7 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     }
 }
 
-/// Reads a step that this version does not know. Unless it says otherwise, it counts as one that is taken.
+/// Reads a step that this version does not know. The step counts as an update unless it has a known `action`.
 fn unknown(kind: String, stored: UnknownKeys) -> Step {
     let text = |key: &str| stored.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     let notes = StoredNotes::deserialize(&stored).unwrap_or_default().into_notes();
@@ -198,7 +199,8 @@ fn unknown(kind: String, stored: UnknownKeys) -> Step {
     Step { member, hosts, notes, ..Step::new(&name, action, kind) }
 }
 
-/// Returns what decides what a step does, and nothing that only ages: its part of the plan's id, the same in every format.
+/// Returns the step's contribution to the plan's id: everything that decides what the step does, and nothing that only
+/// changes with time. The result is the same in every format.
 pub(super) fn identity(step: &Step) -> Value {
     let Unit { service_id, action, from, to, edits, rest, credentials, tasks, parts, pace, .. } = Unit::from(step);
     let mut all =

@@ -1,4 +1,5 @@
-//! The stored form of a step's notes: two lists of texts, and their codes and ranks in lists of the same order.
+//! Stores a step's notes as two lists of texts, one for reasons and one for other notes. Parallel lists hold the codes
+//! and ranks.
 
 use serde::{Deserialize, Serialize};
 

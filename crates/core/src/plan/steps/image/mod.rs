@@ -1,4 +1,6 @@
-//! The step that gives a service an image: an update, a rollback or a redeploy.
+//! The step that gives a service an image, in an update, a rollback or a redeploy.
+//!
+//! Start at [`ImageStep`]. `pace.rs` decides how fast a rollback replaces tasks.
 
 pub mod pace;
 
@@ -17,44 +19,46 @@ use crate::swarm::{
 };
 use crate::text::{clean, quoted};
 
-/// The data of a step about an image. A service that stays as it is has such a step without edits.
+/// A step that sets a service's image. A service that stays unchanged also has such a step, without edits.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImageStep {
     pub service: ServiceId,
-    /// The image that the service runs now.
+    /// The image that the service runs before the step.
     pub from: SpecImage,
-    /// The image that the service will run.
+    /// The image that the service runs after the step.
     pub to: SpecImage,
-    /// The edited fields: the image, and with it platforms, force counter and update policy.
+    /// The edited fields: the image, and possibly the platforms, the force counter and the update policy.
     pub edits: Vec<SpecEdit>,
     /// The hash of all fields of the spec that are not edited.
     pub rest: UntouchedHash,
-    /// How the image before had fared when the plan was made.
+    /// Whether the image `from` was known to work or to fail when the plan was made.
     pub fared: ImageRecord,
-    /// Set when the service's update policy makes the engine roll back automatically on a failure.
+    /// True if the service's update policy makes Docker roll back automatically on a failure.
     pub engine_rolls_back: bool,
     /// The source of the registry credentials for the update.
     pub credentials: CredentialOrigin,
-    /// The nodes that its tasks may run on; empty if the digest or the service's task history is unknown.
+    /// The nodes that the new tasks may run on; empty if the digest or the service's task history is unknown.
     pub lands: Vec<CandidateNode>,
-    /// The reason why no registry confirms the image of a rollback; applying it needs a separate acknowledgement.
+    /// Why no registry confirms the image of this rollback. If set, the operator must acknowledge the step separately.
     pub unchecked: Option<String>,
-    /// Set if a rollback replaced the new image before: the step takes that rollback back.
+    /// True if an earlier rollback removed the image `to` from the service, so this step undoes that rollback.
     pub undoes_rollback: bool,
-    /// Set if the new image has a version that changes the service's data: the image before may not read it afterwards.
+    /// True if the new version converts the service's data, so the previous image may be unable to read the data
+    /// afterwards.
     pub changes_data: bool,
-    /// Why not even its own failure takes the step back.
+    /// Why the step is not rolled back automatically even if it fails; `None` if nothing prevents that.
     pub no_way_back: Option<NoWayBack>,
     /// The parts besides the image that a rollback restores or offers; `None` if only the image differs.
     pub parts: Option<Box<StepParts>>,
-    /// What a stack file or a hotfix changes. The edits then only describe the image, for the history.
+    /// What a stack file or a hotfix changes. If set, `edits` only describes the image, for the history.
     pub rewrite: Option<Box<Rewrite>>,
-    /// The pace of a rollback; `None` if the step goes by the service's update policy.
+    /// How fast a rollback replaces the tasks; `None` if the step follows the service's update policy.
     pub pace: Option<Pace>,
     /// Whether the new tasks have a health check; `None` if that is not known.
     pub health_check: Option<bool>,
     pub rebuilt: Option<Box<Rebuilt>>,
-    /// Set if both images have the same moving tag, and the version of at least one is known.
+    /// The versions behind the old and new image. Set if both images have the same moving tag, and at least one version
+    /// is known.
     pub versions: Option<Box<TagVersions>>,
 }
 
@@ -71,7 +75,7 @@ impl TagVersions {
         self.from.as_deref().zip(self.to.as_deref()).filter(|(from, to)| from != to)
     }
 
-    /// Describes the move without the tag: `6.4.2 → 6.4.3`.
+    /// Describes the change of version without the tag, such as `6.4.2 → 6.4.3`.
     pub fn brief(&self) -> String {
         clean(&match (&self.from, &self.to) {
             (Some(from), Some(to)) if from == to => format!("{to}, rebuilt"),
@@ -89,13 +93,14 @@ impl TagVersions {
     }
 }
 
-/// An image that its node has built again under the same tag. It has no digest, so the service gets it by its id.
+/// An image that was rebuilt on its node under the same tag. Such an image has no digest, so the service refers to it
+/// by image id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rebuilt {
-    /// The image with its tag, as its builder names it.
+    /// The image's name and tag, as given to the build.
     pub name: String,
     pub id: Digest,
-    /// The id of the build that runs, if the spec has only the tag. The way back leads to it.
+    /// The id of the running build, if the spec has only the tag. A rollback returns to this id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced_id: Option<Digest>,
 }
@@ -103,9 +108,9 @@ pub struct Rebuilt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoWayBack {
-    /// The older server refuses the data once the newer one has started.
+    /// The older version refuses the data once the newer version has started.
     Data,
-    /// The spec before has only a tag, which no longer names the build that ran.
+    /// The previous spec has only a tag, which no longer points to the build that ran.
     TagMoved,
 }
 
@@ -113,38 +118,39 @@ pub enum NoWayBack {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum CredentialOrigin {
-    /// The credentials stored in the service; they are kept.
+    /// Keeps the credentials stored in the service.
     #[default]
     Stored,
-    /// The credentials of the engine's previous spec; they are restored (`registryAuthFrom=previous-spec`).
+    /// Restores the credentials of Docker's previous spec (`registryAuthFrom=previous-spec`).
     Previous,
-    /// The operator's credentials; they replace the stored ones (`X-Registry-Auth`).
+    /// Sends the operator's credentials, which replace the stored ones (`X-Registry-Auth`).
     Operator,
 }
 
 impl ImageStep {
-    /// Returns whether it sends a login that also serves its way back. The one from before may have expired.
+    /// True if the step sends registry credentials that its rollback can use too. The earlier credentials may have
+    /// expired.
     pub fn renews_login(&self) -> bool {
         let host = |end: &SpecImage| crate::reference::ImageRef::parse(&end.image).ok().map(|image| image.host);
         self.credentials == CredentialOrigin::Operator && host(&self.from) == host(&self.to)
     }
 
-    /// Returns whether a service still has the hold of this step, and no other tool's deploy.
+    /// True if `service` is still held after this step's canary, and no other tool has changed its image.
     pub fn holds(&self, service: &crate::swarm::Service) -> bool {
         service.is_held() && service.image() == self.to.image
     }
 
-    /// Creates a step without edits, of which nothing else is known.
+    /// Creates a step without edits. All other fields have their defaults.
     pub fn new(service: ServiceId, from: SpecImage, to: SpecImage, rest: UntouchedHash) -> Self {
         Self { service, from, to, rest, ..Self::default() }
     }
 
-    /// Returns the two ends of a step that restores a template.
+    /// Returns the revisions before and after, if the step restores an earlier task template.
     pub fn restore(&self) -> Option<&Restore> {
         self.parts.as_ref()?.restore.as_ref()
     }
 
-    /// Returns the revisions before and after a step that restores or rewrites parts.
+    /// Returns the revisions before and after; `None` unless the step restores or rewrites parts of the spec.
     pub(crate) fn revisions(&self) -> Option<[&SpecCopy; 2]> {
         match &self.rewrite {
             Some(rewrite) => Some([&rewrite.from.revision, &rewrite.to.revision]),
@@ -152,7 +158,7 @@ impl ImageStep {
         }
     }
 
-    /// Lists the parts beside the image that it restores or rewrites.
+    /// Lists the parts of the spec, other than the image, that the step restores or rewrites.
     pub(crate) fn other_parts(&self) -> Vec<PlannedPart> {
         match &self.rewrite {
             Some(rewrite) => rewrite.parts(),
@@ -160,12 +166,13 @@ impl ImageStep {
         }
     }
 
-    /// Returns whether the step gives its service other parts than the image, earlier ones or new ones.
+    /// True if the step restores an earlier task template, or applies a spec from a stack file or hotfix.
     pub fn edits_parts(&self) -> bool {
         self.restore().is_some() || self.rewrite.is_some()
     }
 
-    /// Returns whether it restores a setting that a deploy changed, and that no other step edits.
+    /// True if the step restores the mode, the rollback policy or the stack's image label. A deploy can change these
+    /// settings, but no other image step edits them.
     pub(crate) fn restores_settings(&self) -> bool {
         self.edits.iter().any(|edit| [MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL].contains(&edit.path.as_str()))
     }
@@ -179,27 +186,28 @@ impl ImageStep {
         Some(self.parts.as_ref()?.describe(true)).filter(|words| !words.is_empty())
     }
 
-    /// Returns whether a program that knows only formats 1 and 2 would do something else with the step.
+    /// True if a pinnace that knows only formats 1 and 2 would apply the step differently.
     pub(crate) fn needs_format_3(&self) -> bool {
         self.restore().is_some() || self.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy || pace.together)
     }
 
-    /// Returns the image that the service gets in a direction.
+    /// Returns the new image for `Forward`, and the previous image for `Back`.
     pub fn toward(&self, direction: Direction) -> &str {
         if direction == Direction::Forward { &self.to.image } else { &self.from.image }
     }
 
-    /// Returns what the way back writes in place of the tag before, which names the new build by now.
+    /// Returns the image id that a rollback must use instead of the previous tag, because that tag points to the new
+    /// build.
     pub fn replaced_id(&self) -> Option<&str> {
         self.rebuilt.as_ref()?.replaced_id.as_ref().map(Digest::as_str)
     }
 
-    /// Returns whether the image reference stays, as in a redeploy.
+    /// True if the image reference does not change, as in a restart.
     pub fn keeps_image(&self) -> bool {
         self.from.image == self.to.image
     }
 
-    /// Returns whether the step switches the service's update policy to start-first.
+    /// True if the step switches the service's update policy to start-first.
     pub(crate) fn starts_first(&self) -> bool {
         let is_start_first =
             |policy: &serde_json::Value| policy.get("Order").is_some_and(|order| order == "start-first");
@@ -210,7 +218,7 @@ impl ImageStep {
                 .any(|edit| edit.path == UPDATE_POLICY && edit.after.as_ref().is_some_and(is_start_first))
     }
 
-    /// Returns whether the step switches the service's update policy to stop-first, which no rollback takes back.
+    /// True if the step switches the service's update policy to stop-first. A rollback does not undo that switch.
     pub(crate) fn stops_first(&self) -> bool {
         !self.ends_leftover_hold() && self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
     }
@@ -221,7 +229,8 @@ impl ImageStep {
         })
     }
 
-    /// Returns why only an order returns the service to the image before, once the step is done.
+    /// Explains why the finished step is rolled back only on an operator's request; `None` if an automatic rollback is
+    /// safe.
     pub(crate) fn why_kept(&self) -> Option<&'static str> {
         if self.changes_data {
             Some("the previous image may no longer be able to read the data")
@@ -257,7 +266,7 @@ impl Describe for ImageStep {
     }
 
     fn inverse(&self) -> Inverse {
-        // The way back would only restart the same build once more.
+        // A rollback would only restart the same build once more.
         if self.only_restarts() && digest_of(&self.to.image).is_some() {
             return Inverse::Needless;
         }
@@ -302,14 +311,13 @@ impl Describe for ImageStep {
         let before = before || self.replaced_id() == Some(service.image());
         let Some(Restore { from, to, .. }) = self.restore() else { return HeldValues { before, after } };
         let is_origin = from.copy.text.as_ref() == Some(&service.template);
-        // The text of a combination is not known beforehand.
+        // If the target combines parts of two revisions, its hash is not known in advance.
         let is_target = to.copy.text.as_ref().map_or(!is_origin, |text| *text == service.template);
         HeldValues { before: before && is_origin, after: after && is_target }
     }
 }
 
 impl Step {
-    /// Returns the data of a step about an image.
     pub fn image(&self) -> Option<&ImageStep> {
         match &self.kind {
             StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Some(image),
@@ -324,7 +332,7 @@ impl Step {
         }
     }
 
-    /// Returns what is needed to compare its tasks in a hold.
+    /// Returns the query that compares the step's canary tasks with the old tasks; `None` if the step has no canary.
     pub fn comparison_query(&self) -> Option<ComparisonQuery> {
         let image = self.image()?;
         Some(ComparisonQuery {
@@ -335,7 +343,8 @@ impl Step {
         })
     }
 
-    /// Returns whether the step may write a field besides its edits; `goes_back` is set if it may have been taken back.
+    /// True if the step may write the field at `path` in addition to its listed edits. `goes_back` is true if the step
+    /// may have been rolled back.
     pub(crate) fn may_write(&self, path: &str, goes_back: bool) -> bool {
         let Some(image) = self.image() else { return false };
         let is_paced =
@@ -355,7 +364,7 @@ impl Step {
         (path == UPDATE_POLICY && is_paced) || is_restored || is_rewritten
     }
 
-    /// Returns a number that the step shares with those that are posted and watched with it.
+    /// Returns a number that is equal for steps which are posted and watched together; `None` if the step runs alone.
     pub(crate) fn company(&self) -> Option<u32> {
         self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
     }
@@ -364,17 +373,16 @@ impl Step {
         self.company().is_some()
     }
 
-    /// Returns whether there is anything to watch: a new label or policy starts no task.
+    /// True unless the step is a deploy or hotfix that starts no task, such as a change of a label or policy.
     pub fn needs_settling(&self) -> bool {
         self.rewrite().is_none() || self.effect.restarts + self.effect.starts > 0
     }
 
-    /// Returns whether the step takes a rollback back.
     pub fn undoes_rollback(&self) -> bool {
         self.action.is_active() && self.image().is_some_and(|image| image.undoes_rollback)
     }
 
-    /// Returns the word of the step's action in JSON.
+    /// Returns the name of the step's action in JSON output.
     pub fn action_str(&self) -> &'static str {
         if self.undoes_rollback() { "undo-rollback" } else { self.action.as_str() }
     }
@@ -386,7 +394,8 @@ impl Step {
         self.image().and_then(|image| image.parts.as_ref()).map_or(&[], |parts| &parts.list)
     }
 
-    /// Describes the parts that the step restores while the image stays: `environment DB_URL`. `None` for any other step.
+    /// Describes the restored parts, such as `environment DB_URL`; `None` unless the step restores parts and keeps the
+    /// image.
     pub fn parts_alone(&self) -> Option<String> {
         self.image().filter(|image| image.keeps_image()).and_then(ImageStep::restored_parts).map(|words| clean(&words))
     }

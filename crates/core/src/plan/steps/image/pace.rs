@@ -1,7 +1,8 @@
-//! The pace of a rollback: that of the service's rollback policy, and start-first if its updates are.
+//! Decides how fast a rollback replaces tasks. A rollback follows the service's rollback policy, and is start-first if
+//! the service's updates are.
 //!
-//! The engine follows the rollback policy only on its own rollback to the previous spec. For any other target, the update policy is
-//! replaced for the time of the rollback, unless it has the same pace.
+//! Docker applies the rollback policy only in its own rollback to the previous spec. For any other target, pinnace
+//! replaces the update policy for the duration of the rollback, unless that policy already has the same pace.
 
 use std::time::Duration;
 
@@ -19,31 +20,31 @@ pub struct Pace {
     pub delay: u64,
     pub start_first: bool,
     pub by: PaceMeans,
-    /// Set if the operator chose to replace all tasks at once.
+    /// True if the operator chose to replace all tasks at once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_at_once: bool,
-    /// Set if the step is posted with the others that have this set, and watched with them.
+    /// True if the step is posted and watched together with the other steps that have this flag.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub together: bool,
 }
 
-/// How the engine is made to keep a pace.
+/// How pinnace makes Docker replace tasks at the planned pace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum PaceMeans {
-    /// The update policy has that pace already.
+    /// Uses a plain update, because the service's update policy already has the planned pace.
     UpdatePolicy,
-    /// The engine's own rollback gives the planned spec.
+    /// Uses Docker's own rollback, which results in exactly the planned spec.
     EngineRollback,
-    /// The update policy is replaced, and restored afterwards.
+    /// Replaces the update policy for the rollback, and restores it afterwards.
     TemporaryPolicy,
 }
 
-/// What the operator chose about the pace.
+/// The operator's overrides of how a rollback replaces tasks.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PaceChoice {
     pub all_at_once: bool,
-    /// The order, if it is not left to the rollback policy.
+    /// Forces start-first (`true`) or stop-first (`false`); `None` follows the rollback policy.
     pub start_first: Option<bool>,
 }
 
@@ -52,20 +53,22 @@ impl PaceChoice {
         Self { all_at_once, start_first: (order == UpdateOrderOption::StopFirst).then_some(false) }
     }
 
-    /// A canary has update policies of its own, which would override any choice.
+    /// True if the operator overrode nothing. A canary uses its own update policies, which would ignore the overrides.
     pub fn allows_canary(self) -> bool {
         !self.all_at_once && self.start_first.is_none()
     }
 }
 
 impl Pace {
-    /// Returns the pace of a rollback to a spec with the same policies.
+    /// Returns the pace of a rollback to a spec that has the same policies as the current spec.
     pub fn of(service: &Service, choice: PaceChoice) -> Option<Self> {
         Self::toward(service, service.policy.orders(), choice)
     }
 
-    /// Returns the pace of a rollback to a spec with these orders; `None` for a service whose tasks are not replaced by a rollout. A
-    /// database goes one task at a time and stop-first, whatever its policy and the operator say.
+    /// Returns the pace of a rollback to a spec whose update and rollback orders are `target`; `None` for a job or a
+    /// service without replicas.
+    ///
+    /// A database is always rolled back one task at a time and stop-first, whatever its policy and the operator say.
     pub fn toward(service: &Service, target: StartFirst, choice: PaceChoice) -> Option<Self> {
         if service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
             return None;
@@ -83,8 +86,10 @@ impl Pace {
         Some(pace.with_means(service, || false))
     }
 
-    /// Returns the pace at which a redeploy spreads tasks. Start-first, the scheduler counts the task that is being replaced, and can put
-    /// all new ones on the node that was empty (moby#24103).
+    /// Returns the pace for a restart that spreads tasks across nodes: one at a time, and stop-first.
+    ///
+    /// With start-first, the scheduler counts the task that is being replaced, and can put all new tasks on the node
+    /// that was empty (moby#24103).
     pub(crate) fn spreading(service: &Service) -> Self {
         let delay = u64::try_from(service.policy.delay.as_nanos()).unwrap_or(u64::MAX);
         Self {
@@ -97,8 +102,11 @@ impl Pace {
         }
     }
 
-    /// Chooses the means. `is_previous` says whether the engine's previous spec is exactly the planned one. A plain update comes
-    /// first: the engine's rollback also brings back the registry credentials of that spec, which may have expired.
+    /// Chooses how to make Docker keep this pace. `is_previous` returns whether Docker's previous spec is exactly the
+    /// planned spec.
+    ///
+    /// A plain update is preferred, because Docker's own rollback also restores the previous spec's registry
+    /// credentials, which may have expired.
     #[must_use]
     pub fn with_means(self, service: &Service, is_previous: impl FnOnce() -> bool) -> Self {
         let by = if self.is_kept_by(&service.policy, service) {
@@ -120,7 +128,8 @@ impl Pace {
             && policy.on_failure == service.policy.rollback.on_failure
     }
 
-    /// Returns the policy by which the engine replaces the tasks.
+    /// Returns the update policy that Docker effectively follows at this pace. `own` is the service's configured
+    /// policy.
     pub(crate) fn policy(self, own: &UpdatePolicy) -> UpdatePolicy {
         if self.by == PaceMeans::UpdatePolicy {
             return own.clone();
@@ -136,7 +145,8 @@ impl Pace {
     }
 }
 
-/// Docker's own rollback stops first unless it is told otherwise, also where updates leave no gap.
+/// True if a rollback should start new tasks first. Docker's own rollback defaults to stop-first, even for a service
+/// whose updates cause no downtime.
 fn goes_back_start_first(service: &Service, target: StartFirst) -> bool {
     if service.policy.rollback.start_first || target.on_rollback {
         return true;
@@ -144,13 +154,15 @@ fn goes_back_start_first(service: &Service, target: StartFirst) -> bool {
     if !service.policy.start_first || service.names.ports.iter().any(|port| port.mode == PublishMode::Host) {
         return false;
     }
-    // Two versions may write to one mount if both were deployed to run side by side.
+    // Two versions may write to one mount if both were deployed as start-first.
     !service.exclusive || target.on_update
 }
 
 impl Service {
-    /// Returns whether the engine may still have a failed task to act on: it looks at the last batch only after the update delay. A plain
-    /// update cancels that. A requested rollback does not, and would be paused, or rolled back to the bad spec.
+    /// True if Docker may still react to a failed task, because it checks the last batch only after the update delay.
+    ///
+    /// A plain update cancels that reaction. A requested rollback does not, so Docker would pause the rollback, or roll
+    /// it back to the bad spec.
     pub fn may_act_on_failure(&self) -> bool {
         self.policy.on_failure != FailureAction::Continue
             && self.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating)

@@ -1,4 +1,4 @@
-//! Edits of a node's labels: as an operator types them, and as a step holds them.
+//! Parses edits of a node's labels, and converts them to and from the edits of a step.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,16 @@ use crate::plan::{Direction, SpecEdit};
 use crate::swarm::Node;
 use crate::text::sanitize::{clean, quoted};
 
-/// The beginning of the JSON pointer of a label in a node's spec.
+/// The prefix of a label's JSON pointer in a node's spec.
 const LABEL: &str = "/Labels/";
 
-/// The most labels that one change edits.
+/// The maximum number of labels that one change can edit.
 const MOST: usize = 32;
 
-/// The longest key, and the longest value, in bytes.
+/// The maximum length of a label's key, and of its value, in bytes.
 const LONGEST: usize = 255;
 
-/// What some labels of a node should be, by their keys; `None` if it should not have one.
+/// The wanted values of some of a node's labels, by key. `None` means that the label is removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeLabels(BTreeMap<String, Option<String>>);
 
@@ -26,7 +26,9 @@ impl NodeLabels {
     /// Parses the labels to set, each `KEY=VALUE`, and the keys to remove.
     ///
     /// # Errors
-    /// A sentence for the operator, if one is malformed, too long or named twice, or if there are too many.
+    ///
+    /// Returns a message for the operator if a label is malformed, too long or given twice, or if there are too many
+    /// labels.
     pub fn read<S: AsRef<str>>(set: &[S], removed: &[S]) -> Result<Self, String> {
         if set.len() + removed.len() > MOST {
             return Err(format!("a change can edit at most {MOST} labels"));
@@ -69,7 +71,8 @@ impl NodeLabels {
         }
     }
 
-    /// Returns the labels that edits lead to in a direction; `None` unless they are all edits of labels.
+    /// Returns the labels after `edits` for `Forward`, or before them for `Back`; `None` unless all edits are edits of
+    /// labels.
     pub(crate) fn of_edits(edits: &[SpecEdit], direction: Direction) -> Option<Self> {
         let mut labels = BTreeMap::new();
         for edit in edits {
@@ -80,7 +83,7 @@ impl NodeLabels {
         (!labels.is_empty()).then_some(Self(labels))
     }
 
-    /// Returns an edit for each label, also if the node has it already.
+    /// Returns one edit for each label, even if the node already has the wanted value.
     pub(crate) fn edits(&self, node: &Node) -> Vec<SpecEdit> {
         let edit = |(key, value): (&String, &Option<String>)| {
             let path = format!("{LABEL}{}", key.replace('~', "~0").replace('/', "~1"));
@@ -93,7 +96,7 @@ impl NodeLabels {
         self.0.iter().all(|(key, value)| node.labels.get(key) == value.as_ref())
     }
 
-    /// Returns a node as it is with these labels.
+    /// Returns a copy of `node` with these labels set or removed.
     pub(crate) fn put_on(&self, node: &Node) -> Node {
         let mut node = node.clone();
         node.labels.retain(|key, _| !self.0.contains_key(key));
@@ -101,7 +104,7 @@ impl NodeLabels {
         node
     }
 
-    /// Describes them: `disk=ssd, no zone`.
+    /// Formats the labels as in `disk=ssd, no zone`.
     pub(crate) fn describe(&self) -> String {
         let words = self.0.iter().map(|(key, value)| match value {
             Some(value) => format!("{key}={value}"),
@@ -110,7 +113,7 @@ impl NodeLabels {
         clean(&words.collect::<Vec<_>>().join(", "))
     }
 
-    /// Returns them as arguments of a command, each behind the option that sets or removes a label.
+    /// Formats the labels as command-line arguments. `set` and `remove` are the options to put in front of each label.
     pub(crate) fn arguments(&self, set: &str, remove: &str) -> String {
         let arguments = self.0.iter().map(|(key, value)| match value {
             Some(value) => format!("{set}{}", quoted(&format!("{key}={value}"))),

@@ -1,4 +1,7 @@
-//! The step that sets the availability, the role or labels of a node, or removes it.
+//! The step that sets the availability, the role or labels of a node, or removes the node.
+//!
+//! Start at [`NodeStep`]. `labels.rs` parses edits of labels, and `task_forecast.rs` describes what will happen to the
+//! node's tasks.
 
 pub(crate) mod labels;
 pub(crate) mod task_forecast;
@@ -14,26 +17,28 @@ use crate::plan::{
 use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, NodeId, ServiceId, UntouchedHash, WHOLE_NODE};
 use crate::text::{clean, quoted};
 
-/// The data of a step on a node. A node that is drained with others is paused first, by a step of its own.
+/// A step that edits or removes a node. When several nodes are drained, each is first paused by a separate step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStep {
     pub node: NodeId,
-    /// One edit of its availability or role, or one for each label; a removal edits the whole node.
+    /// A single edit of the availability or role, or one edit for each label. A removal is an edit of the whole node.
     pub edits: Vec<SpecEdit>,
-    /// The hash of its spec without availability and role.
+    /// The hash of the node's spec without availability and role.
     pub rest: UntouchedHash,
-    /// The tasks that a drain or the labels affect, with their predicted fates.
+    /// The tasks that a drain or a change of labels affects, and what is predicted to happen to each.
     pub tasks: Vec<TaskForecast>,
 }
 
 impl NodeStep {
-    /// Returns what is done with the node; `None` for labels, and for a value that this version does not know.
+    /// Returns what the step does to the node; `None` if the step edits labels, or sets a value that this version does
+    /// not know.
     pub fn action(&self) -> Option<NodeAction> {
         let edit = self.edits.first()?;
         NodeAction::of_edit(&edit.path, edit.after.as_ref().map_or(Some(""), Value::as_str)?)
     }
 
-    /// Returns the labels that the step leads to in a direction; `None` if it edits something else.
+    /// Returns the new labels for `Forward`, and the previous labels for `Back`; `None` if the step does not edit
+    /// labels.
     pub(crate) fn labels(&self, direction: Direction) -> Option<NodeLabels> {
         NodeLabels::of_edits(&self.edits, direction)
     }
@@ -42,12 +47,13 @@ impl NodeStep {
         self.labels(Direction::Forward).is_some()
     }
 
-    /// Returns whether the step removes the node from the swarm, which nothing takes back.
+    /// True if the step removes the node from the swarm, which cannot be undone.
     pub fn removes(&self) -> bool {
         self.action() == Some(NodeAction::Remove)
     }
 
-    /// Returns what the step sets in a direction; `None` for a removal.
+    /// Returns the action that applies the step (`Forward`) or undoes it (`Back`); `None` for a removal or an edit of
+    /// labels.
     pub(crate) fn sets(&self, direction: Direction) -> Option<NodeAction> {
         let edit = self.edits.first()?;
         let value = if direction == Direction::Forward { &edit.after } else { &edit.before };
@@ -80,7 +86,7 @@ impl Describe for NodeStep {
     }
 
     fn command(&self, step: &Step) -> String {
-        // The name of a machine that joined again is that of its old, lost node too.
+        // A machine that rejoined the swarm shares its host name with its old, lost node, so use the id then.
         let node = quoted(if step.member == step.name { &step.name } else { self.node.as_str() });
         match self.action() {
             Some(action @ (NodeAction::Promote | NodeAction::Demote)) => {
@@ -140,7 +146,7 @@ impl Describe for NodeStep {
         let has = |value: &Option<Value>| match edit.path.as_str() {
             AVAILABILITY => value.as_ref().is_some_and(|value| value == node.availability.as_str()),
             NODE_ROLE => value.as_ref().is_some_and(|value| value == node.role.as_str()),
-            // A node that exists is at the start of its removal.
+            // For a removal, a node that still exists has the value from before the step.
             _ => value.is_some(),
         };
         HeldValues { before: has(&edit.before), after: has(&edit.after) }
@@ -152,7 +158,6 @@ impl Step {
         if let StepKind::Node(node) = &self.kind { Some(node) } else { None }
     }
 
-    /// Returns what the step does with its node.
     pub fn node_action(&self) -> Option<NodeAction> {
         self.node()?.action()
     }
@@ -161,7 +166,8 @@ impl Step {
         self.node().is_some_and(NodeStep::edits_labels)
     }
 
-    /// Returns the tasks that leave or reach the step's node, with their predicted fates.
+    /// Returns the tasks that stop or start on the step's node, each with its predicted outcome; empty for a step on a
+    /// service.
     pub fn forecast(&self) -> &[TaskForecast] {
         self.node().map_or(&[], |node| &node.tasks)
     }
@@ -171,30 +177,30 @@ impl Step {
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum NodeAction {
-    /// The node takes no tasks, and those on it move to other nodes.
+    /// The node accepts no new tasks, and its tasks move to other nodes.
     Drain,
-    /// The node keeps its tasks and takes no new ones.
+    /// The node keeps its tasks, but accepts no new ones.
     Pause,
-    /// The node takes tasks again.
+    /// The node accepts tasks again.
     Activate,
     /// The node becomes a manager.
     Promote,
     /// The node becomes a worker.
     Demote,
-    /// The swarm forgets the node, which is down. Nothing takes that back.
+    /// Removes a node that is down from the swarm. This cannot be undone.
     Remove,
 }
 
 impl NodeAction {
-    /// All actions, in the order in which they are offered.
+    /// All actions, in the order in which they are offered to the user.
     pub const ALL: [Self; 6] = [Self::Drain, Self::Pause, Self::Activate, Self::Promote, Self::Demote, Self::Remove];
 
-    /// Returns the action's word, for verbs and for display.
+    /// Returns the action's name, as used in commands and on screen.
     pub fn label(self) -> &'static str {
         self.into()
     }
 
-    /// Returns a sentence about the action, for lists to pick from.
+    /// Returns a one-sentence explanation of the action, for menus.
     pub fn help(self) -> &'static str {
         match self {
             Self::Drain => "Stops the node's tasks, and moves them to other nodes.",
@@ -206,8 +212,8 @@ impl NodeAction {
         }
     }
 
-    /// Returns the edited field of a node's spec, and its value afterwards. A removal edits the whole node, of which nothing
-    /// remains.
+    /// Returns the path of the field that the action edits in a node's spec, and the new value. A removal edits the
+    /// whole node, and has an empty value.
     pub(crate) fn edit(self) -> (&'static str, &'static str) {
         match self {
             Self::Drain => (AVAILABILITY, "drain"),
@@ -224,15 +230,15 @@ impl NodeAction {
         Self::ALL.into_iter().find(|action| action.edit() == (path, value))
     }
 
-    /// Returns the edit of a node's spec, with the value before it.
+    /// Returns the action as an edit of a node's spec. `before` is the field's current value.
     pub(crate) fn spec_edit(self, before: &str) -> SpecEdit {
         let (path, after) = self.edit();
         let after = (self != Self::Remove).then(|| after.into());
         SpecEdit::new(path, Some(before.into()), after)
     }
 
-    /// Returns whether a node is already as after the action. Whether it is a manager is what the managers report: its
-    /// spec runs ahead.
+    /// True if `node` is already in the state that the action leads to. The role is taken from what the managers
+    /// report, because the spec changes before the role does.
     pub fn is_done(self, node: &Node) -> bool {
         match self {
             Self::Promote => node.reachability.is_some(),

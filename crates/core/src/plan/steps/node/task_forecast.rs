@@ -1,4 +1,4 @@
-//! The predicted fate of each task on a node that is drained, as a plan stores it and as an operator reads it.
+//! Stores and describes what is predicted to happen to each task when a node is drained or its labels change.
 
 use std::collections::BTreeSet;
 
@@ -9,30 +9,31 @@ use crate::reference::{digest_of, short};
 use crate::swarm::{GroupKey, ServiceId};
 use crate::text::{clean, join_names};
 
-/// The most services that a line names.
+/// The maximum number of services to name in one line.
 const NAMED: usize = 8;
 
-/// The fate of a task when its node is drained or labelled; the order of the variants is by urgency, the most urgent first.
+/// What is predicted to happen to a task when its node is drained or relabelled. The most urgent variants come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TaskFate {
-    /// A stop after which the engine never replaces the task.
+    /// The task stops, and Docker never replaces it.
     Lost,
-    /// A stop after which the engine may not replace the task: its restarts may be used up.
+    /// The task stops, and Docker may not replace it, because its restart attempts may be used up.
     MayBeLost,
-    /// A stop, and a successor that no other node accepts.
+    /// The task stops, and no other node can run its replacement.
     Stranded,
-    /// A successor that another node accepts, unless the successors of other tasks take its place first.
+    /// Another node can run the replacement task, unless other moved tasks use up the room first.
     MayStrand,
-    /// A successor on another node.
+    /// The task is replaced on another node.
     Moves,
-    /// The end of a task of a global service: it has no successor until the node is active again.
+    /// The task belongs to a global service, so it stops and is not replaced until the node is active again.
     Ends,
-    /// A task of a job, which runs on to its end.
+    /// The task belongs to a job, and keeps running until it completes.
     Stays,
-    /// A pending or global task that the node accepts with its new labels; since format version 5.
+    /// A pending or global task starts on the node because of the new labels; since format version 5.
     Starts,
-    /// The same, unless other tasks take its place first. Nobody waits for it.
+    /// A pending or global task may start on the node, unless other tasks use up the room first. The step does not wait
+    /// for the task.
     MayStart,
 }
 
@@ -42,20 +43,21 @@ impl TaskFate {
     }
 }
 
-/// What runs of a db node when an instance of it stops.
+/// Whether a db node (a Patroni cluster of a pgEdge database) has another running instance when one of its instances
+/// stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OtherInstances {
-    /// Another instance runs on a node that stays.
+    /// Another instance runs on a Swarm node that stays available.
     Running,
-    /// No other instance runs on a node that stays: the db node is down.
+    /// No other instance runs on a Swarm node that stays available, so the db node goes down.
     None,
-    /// Another instance may run: its node does not respond, or its tasks are not read yet.
+    /// Another instance may be running, but its Swarm node does not respond, or its tasks have not been read yet.
     Unknown,
 }
 
 impl OtherInstances {
-    /// Returns what an operator has to know of the db node, in a clause; `None` if it runs on.
+    /// Returns a short warning about the db node; `None` if the db node keeps running.
     pub(crate) fn warning(self) -> Option<&'static str> {
         match self {
             Self::Running => None,
@@ -65,77 +67,79 @@ impl OtherInstances {
     }
 }
 
-/// A task on a node that is drained, with its predicted fate; since format version 2.
+/// A task that a drain or a change of labels affects, and what is predicted to happen to it; since format version 2.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskForecast {
-    /// The engine's id of the task; empty for one that is to start.
+    /// Docker's id of the task; empty for a task that has yet to start.
     pub task: String,
-    /// The name of its service.
+    /// The name of the task's service.
     pub service: String,
     pub service_id: ServiceId,
     pub group: GroupKey,
-    /// The number of its replica; absent for a global service.
+    /// The task's replica number; `None` for a global service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slot: Option<u64>,
-    /// The predicted fate.
     pub fate: TaskFate,
-    /// The reason for the fate; empty where the fate says it.
+    /// The reason for the predicted `fate`; empty if no explanation is needed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// The image of its successor, if the service's spec has another image or other settings than the task.
+    /// The image of the replacement task. Set only if the service's spec has a different image or different settings
+    /// than this task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returns_with: Option<String>,
-    /// Set if no other task of a healthy service runs on a node that stays.
+    /// True if the service is healthy and has no other task on a node that stays available, so the service goes down.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_last: bool,
-    /// Set if its service failed again and again before the drain, or it is the next try after a failure: nobody waits for its successor.
+    /// True if the service was crash-looping before the drain, or the task is a retry after a failure. The step does
+    /// not wait for a replacement.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_failing: bool,
-    /// The place in a database: `db node n1, primary`; empty for other tasks.
+    /// The task's position in a database, such as `db node n1, primary`; empty for other tasks.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub member: String,
-    /// What else runs of its db node; absent for other tasks, and for those that do not stop.
+    /// Whether the task's db node has another running instance; `None` unless this is a database task that stops.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_instances: Option<OtherInstances>,
-    /// The binds and local volumes that the task writes to: they stay on the node.
+    /// The bind mounts and local volumes that the task writes to. Their data stays on the node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leaves: Vec<String>,
 }
 
-/// Returns the words before the number of tasks that stop: of a service that keeps failing, nobody knows whether a task runs at
-/// that moment.
+/// Returns the prefix `up to ` if the number of stopping tasks is only an upper bound. A crash-looping service may have
+/// no running task at the moment of the drain.
 pub(crate) fn at_most(tasks: &[TaskForecast]) -> &'static str {
     if tasks.iter().any(|task| task.was_failing && task.fate.stops()) { "up to " } else { "" }
 }
 
 impl TaskForecast {
-    /// Returns the place in a database, and whether the db node runs elsewhere: `db node n2, runs nowhere else`.
+    /// Describes the task's position in a database, and whether its db node runs elsewhere, such as
+    /// `db node n2, runs nowhere else`.
     pub fn place(&self) -> String {
         let warning = self.other_instances.and_then(OtherInstances::warning);
         [self.member.as_str()].into_iter().chain(warning).collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns whether the task, or its successor, has to run in its new place before the step is done.
+    /// True if the step is not done until this task, or its replacement, runs on its new node.
     pub fn has_to_move(&self) -> bool {
         matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Starts) && !self.was_failing
     }
 }
 
-/// Tasks with the same fate for the same reason, in words.
+/// One displayed line of a forecast, which groups the tasks that have the same outcome for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ForecastLine {
-    /// The fate, in a word or two.
+    /// The outcome in a word or two, such as `stranded`.
     pub fate: &'static str,
-    /// Set if somebody has to act on it, or at least to know it before.
+    /// True if the operator must act on this outcome, or at least know about it in advance.
     pub is_bad: bool,
     /// The names of the services, each with the number of its tasks if there are several.
     pub tasks: String,
-    /// The reason; may be empty.
+    /// The reason for the outcome; may be empty.
     pub why: String,
 }
 
 impl TaskForecast {
-    /// Returns the fate in words, and whether it is a bad one.
+    /// Returns the outcome for display, and whether the outcome is a bad one.
     fn label(&self) -> (&'static str, bool) {
         match self.fate {
             TaskFate::Lost => ("lost", true),
@@ -153,7 +157,7 @@ impl TaskForecast {
         }
     }
 
-    /// Returns the reason for the fate, and what else differs afterwards.
+    /// Explains the outcome, and mentions if the replacement task runs a different spec.
     fn reason(&self) -> String {
         let changed = self.returns_with.as_ref().map(|image| {
             let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
@@ -164,8 +168,10 @@ impl TaskForecast {
     }
 }
 
-/// Returns what an operator has to know before a drain, by service: it is part of the plan's identity. Tasks that
-/// only move come and go, and make no plan stale; nor do those of a service that fails again and again.
+/// Returns the bad outcomes of a drain, by service, for use in the plan's id.
+///
+/// Tasks that only move, and tasks of a crash-looping service, are left out. They come and go, and must not make the
+/// plan stale.
 pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<&str>, bool)> {
     let risk = |task| {
         let TaskForecast { service_id, fate, returns_with, is_last, .. }: &TaskForecast = task;
@@ -180,7 +186,8 @@ pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<
 }
 
 impl Step {
-    /// Describes the fates of the tasks on a node that is drained, the most urgent first; empty for all other steps.
+    /// Describes what will happen to the tasks on the step's node, most urgent first; empty if the step has no
+    /// forecast.
     pub fn forecast_lines(&self) -> Vec<ForecastLine> {
         let mut groups: Vec<(&TaskForecast, Vec<(String, usize)>)> = Vec::new();
         let mut tasks: Vec<&TaskForecast> = self.forecast().iter().collect();

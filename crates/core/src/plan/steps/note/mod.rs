@@ -1,4 +1,7 @@
-//! The notes of a step: why it is taken, and what it does beside its difference. The planner chooses them, and `wording` words them.
+//! The notes of a step, which explain why the step is needed and what side effects it has.
+//!
+//! A step has one list of notes. The planner adds each as a [`Note`], which is a plain value. Only this module decides
+//! a note's [`Rank`], and only `wording.rs` turns a note into text.
 
 mod wording;
 
@@ -13,36 +16,36 @@ use crate::plan::{NoWayBack, PaceMeans};
 use crate::swarm::{FailureAction, ManagerVotes, NodeState};
 use crate::text::clean;
 
-/// How much a note matters to whoever decides on a plan, the most first.
+/// How much a note matters to the person who decides on a plan. The most important rank comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Rank {
-    /// It can cost availability, a run, a fix, or the way back. No view leaves it out.
+    /// The step can cost availability, a job's run, a fix, or the ability to roll back. Every view shows these notes.
     Risk,
-    /// An effect that most steps do not have.
+    /// The step has an effect that most steps do not have.
     Info,
-    /// Why the step is taken, or is not.
+    /// The note explains why the step is, or is not, carried out.
     Reason,
     #[serde(other)]
     Detail,
 }
 
-/// A note as a step keeps it, and as it is stored.
+/// A [`Note`] after it has been turned into text. Steps and the journal keep notes in this form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StepNote {
-    /// Empty if a pinnace without codes stored it.
+    /// The note's stable name, such as `no-health-check`; empty if an older pinnace stored the note without one.
     pub code: String,
     pub rank: Rank,
     pub text: String,
 }
 
-/// What the planner can say of a step. The name of a variant is its code.
+/// Everything that the planner can note about a step. A variant's name, in kebab case, is the note's code.
 #[derive(Clone, Debug, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub(crate) enum Note {
-    // Why a step is taken.
+    // Why a step is carried out.
     Pinned(PinScope),
-    /// With the version whose image the manifest gives.
+    /// The pin selects an image from the version manifest. The string is the version.
     PinnedToManifest(PinScope, String),
     FallsBackToManifest(String),
     Unpinned,
@@ -52,11 +55,11 @@ pub(crate) enum Note {
     InvalidImage,
     Redeploys(RedeployedBuild),
     ControlPlaneMayRestart,
-    /// The leftover of a hold ends.
+    /// The step ends a canary hold that an earlier change left in the spec.
     EndsHold {
         keeps_canary: bool,
     },
-    /// With what the history knows of the target.
+    /// The string describes what the history knows about the rollback's target.
     RollbackTarget(String),
     PartsStay(String),
     PortsStay,
@@ -72,7 +75,7 @@ pub(crate) enum Note {
     },
     Starts(StartCount),
 
-    // What it does to tasks.
+    // What the step does to tasks.
     Restarts {
         effect: TaskImpact,
         restarting_on: Vec<String>,
@@ -114,14 +117,14 @@ pub(crate) enum Note {
         old_tag: String,
         tag: String,
     },
-    /// With the versions behind a moving tag.
+    /// The tag points to a new build. The string describes the versions behind the tag.
     TagMoved(String),
     BuildMoved {
         tag: String,
         from: BuildFace,
         to: BuildFace,
     },
-    /// It is older `by` so much than what runs.
+    /// The target is an older build than the running one. `by` is the difference in age.
     OlderBuild {
         name: String,
         age: Duration,
@@ -136,34 +139,35 @@ pub(crate) enum Note {
         address: String,
         is_back: bool,
     },
-    /// With the tag under which the node has built an image again.
+    /// The image was rebuilt on its node. The string is the image's tag.
     Rebuilt(String),
-    /// With the tag that it gets.
+    /// A local build is kept under an extra tag. The string is that tag.
     KeepsBuild(String),
     EarlierBuildGone,
-    /// With the id of the build that runs.
+    /// Docker's own rollback would return to a tag that points to the new build. The string is the id of the running
+    /// build.
     DockerRollsBackToTag(String),
-    /// With the name of the target.
+    /// The name of the rollback's target, and how long ago the target was last in use.
     TargetLastUsed(String, Duration),
     ReleaseAge(u64, Duration),
     HeadStart,
     LedLast,
     RequestsBeforeProbe,
-    /// With the other services that are in it.
+    /// The name of a network that the service leaves, and the other services in that network.
     LeavesNetwork(String, Vec<String>),
-    /// With the variable that has it.
+    /// The named environment variable sets a database password, which only applies to an empty volume.
     InitialPassword(String),
 
-    // What it overwrites.
+    // What the step overwrites.
     ReplacesPin {
         image: String,
         change: String,
         by: String,
     },
-    /// With the name of the revision.
+    /// The step overwrites Docker's last copy of a revision. The string names the revision.
     OverwritesLastCopy(String),
 
-    // What happens if it fails.
+    // What happens if the step fails.
     NoHealthCheck {
         is_certain: bool,
         lost: u64,
@@ -202,9 +206,9 @@ pub(crate) enum Note {
     CreatedStays,
     LoginOverwritesPrevious,
     SiteIsAsked,
-    /// With its answer.
+    /// The site already fails before the deploy. The string is its response.
     SiteFails(String),
-    /// With its answer.
+    /// The site's response does not show that the application works. The string is that response.
     SiteProvesNothing(String),
 
     // Jobs and periodic services.
@@ -231,7 +235,8 @@ pub(crate) enum Note {
         slots: Option<EndedSlots>,
     },
     NoTaskRuns,
-    /// With the number of tasks that end; 0 if only past ones go.
+    /// Scaling down removes the logs of tasks. The number counts the tasks that end, and is 0 if only past tasks are
+    /// removed.
     RemovesLogs(u64),
     StopGrace {
         ends: u64,
@@ -263,13 +268,13 @@ pub(crate) enum Note {
     DataStays(Vec<String>),
     LabelsLost(Vec<String>),
     HasNoVote(ManagerVotes),
-    /// With its state or availability.
+    /// The node accepts no tasks. The string is its state or availability.
     NodeTakesNoTasks(String),
     Evicts,
     RestartDelay,
 }
 
-/// What tells two builds of one tag apart.
+/// The commit and age by which users can tell two builds of one tag apart.
 #[derive(Clone, Debug)]
 pub(crate) struct BuildFace {
     pub commit: Option<String>,
@@ -280,7 +285,7 @@ pub(crate) struct BuildFace {
 pub(crate) enum RedeployedBuild {
     SameDigest,
     TagUnmoved,
-    /// The build that runs, which its tag names no longer.
+    /// The running build, which the tag no longer points to.
     RunningBuild,
     ResolvedDigest,
     Newest,
@@ -288,7 +293,7 @@ pub(crate) enum RedeployedBuild {
     Unknown,
 }
 
-/// Where the number comes from with which a service is started.
+/// Where the replica count comes from when a stopped service is started.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum StartCount {
     NotStopped,
@@ -305,7 +310,7 @@ pub(crate) enum AllAtOnceCost {
     FewerTasks { stays: u64, running: u64 },
 }
 
-/// What comes of an order that the operator asked for.
+/// The result of the operator's request for start-first or stop-first.
 #[derive(Clone, Debug)]
 pub(crate) enum OrderEffect {
     CannotClash,
@@ -330,11 +335,11 @@ pub(crate) struct FailurePolicy {
     pub parallelism: u64,
     pub action: FailureAction,
     pub is_default: bool,
-    /// How many tasks may be down before Docker notices.
+    /// How many tasks may be down before Docker notices a failure.
     pub lost: Option<u64>,
 }
 
-/// What follows if a task ends while Docker still watches it.
+/// What happens if a task exits during Docker's monitor period.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum EarlyEnd {
     RollsBack,
@@ -343,7 +348,7 @@ pub(crate) enum EarlyEnd {
     IsContinued,
 }
 
-/// What speaks against the image that a failed step would return to.
+/// Why the image that a failed step would be rolled back to may not work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TargetDoubt {
     Failed,
@@ -358,7 +363,8 @@ pub(crate) struct EndedSlots {
 }
 
 impl Note {
-    /// No arm is a catch-all, so that a new note cannot be hidden by default.
+    /// Returns how much the note matters. The match has no catch-all arm, so that a new note cannot be hidden by
+    /// default.
     #[expect(clippy::too_many_lines, reason = "a table")]
     fn rank(&self) -> Rank {
         match self {
@@ -500,7 +506,7 @@ impl Step {
         self.effects().map(|note| note.text.as_str()).collect()
     }
 
-    /// Iterates over all notes but the reasons.
+    /// Iterates over the step's notes, except those of rank `Reason`.
     pub fn effects(&self) -> impl Iterator<Item = &StepNote> {
         self.notes.iter().filter(|note| note.rank != Rank::Reason)
     }

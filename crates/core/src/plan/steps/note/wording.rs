@@ -1,4 +1,4 @@
-//! The words of each note: a clause about its step, which can follow the names of services.
+//! Turns each note into text. The text is a clause that can be printed after the names of services.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::text::size::size;
 use crate::text::{join_names, plural};
 use crate::time::{age, span};
 
-/// The most services, nodes, slots or labels that a note names.
+/// The maximum number of services, nodes, slots or labels to name in one note.
 const NAMED: usize = 6;
 
 impl Note {
@@ -330,7 +330,7 @@ fn restarts(effect: TaskImpact, restarting_on: &[String], staying_on: &[String])
         return "no task is running, so nothing restarts".into();
     }
     let mut text = format!("{}{}", effect.at_most(), counted(effect.restarts, "task restarts", "tasks restart"));
-    // The new ones may start elsewhere.
+    // Say "now", because the new tasks may start on other nodes.
     if !restarting_on.is_empty() {
         text = format!("{text} (now{})", on_nodes(restarting_on));
     }

@@ -1,10 +1,11 @@
-//! The words for the parts of a rollback, for verbs and screens.
+//! Describes the parts of a rollback, for commands and screens.
 
 use crate::plan::PlannedPart;
 use crate::text::sanitize::clean;
 
 impl PlannedPart {
-    /// Says what the rollback does with the part: `restored`, `removed`, `stays`, or why it cannot be restored.
+    /// Describes what the rollback does with the part: `restored`, `removed`, `stays`, or why the part cannot be
+    /// restored.
     pub fn fate(&self) -> String {
         match (&self.obstacle, self.is_taken) {
             (Some(why), _) => format!("cannot be restored: {}", clean(why)),

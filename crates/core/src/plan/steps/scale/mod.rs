@@ -10,16 +10,15 @@ use crate::plan::{
 use crate::swarm::{ServiceId, ServiceMode, UntouchedHash};
 use crate::text::quoted;
 
-/// The data of a step that sets the number of replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScaleStep {
     pub service: ServiceId,
     pub edit: SpecEdit,
     /// The hash of all other editable fields of the spec.
     pub rest: UntouchedHash,
-    /// The image that the service runs, and keeps.
+    /// The service's image, which scaling does not change.
     pub image: SpecImage,
-    /// How that image had fared when the plan was made.
+    /// Whether the service's image was known to work or to fail when the plan was made.
     pub fared: ImageRecord,
     /// The nodes with room for new tasks.
     pub lands: Vec<CandidateNode>,
@@ -28,14 +27,12 @@ pub struct ScaleStep {
 /// The number of replicas before and after a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Replicas {
-    /// The number before.
     pub from: u64,
-    /// The wanted number.
     pub to: u64,
 }
 
 impl ScaleStep {
-    /// Returns the numbers in a direction. The engine takes an absent one as 1.
+    /// Returns the replica counts before and after, swapped for `Back`. An absent count means 1, as it does to Docker.
     pub fn replicas(&self, direction: Direction) -> Replicas {
         let [from, to] =
             [&self.edit.before, &self.edit.after].map(|value| value.as_ref().and_then(Value::as_u64).unwrap_or(1));
@@ -72,7 +69,7 @@ impl Describe for ScaleStep {
 
     fn task_words(&self, direction: Direction) -> TaskWords {
         match self.replicas(direction) {
-            // What runs of a stopped service still ends.
+            // Any task that still runs in a stopped service is about to end.
             Replicas { from: 0, .. } if direction == Direction::Forward => TaskWords { target: "new", other: "ends" },
             Replicas { from, to } if to < from => TaskWords { target: "stays", other: "ends" },
             _ => TaskWords { target: "new", other: "stays" },
