@@ -1,4 +1,5 @@
-//! Limits and reservations in words. The permanent fix repeats them, so they are exact.
+//! Formats resource limits and reservations. The values are never rounded, because the suggested permanent fix repeats
+//! them.
 
 use pinnace_core::swarm::{CPU_LIMIT, MEMORY_LIMIT};
 use pinnace_core::text::size;

@@ -1,7 +1,9 @@
-//! The requests made by `bollard`: the engine's version, its view of a registry (`/distribution`), and the images of its node.
+//! The requests that go through `bollard`: the engine's version, registry lookups (`/distribution`), and the images on
+//! the engine's node.
 //!
-//! It is not used for services, tasks, nodes or info: its types lack `PreviousSpec` and drop unknown fields, one unknown enum
-//! value loses a whole list, and 10,000 tasks take 30 MB instead of 4. The logs have [their own reasons](super::logs).
+//! `bollard` is not used for services, tasks, nodes or system information. Its types lack `PreviousSpec` and drop
+//! unknown fields, one unknown enum value makes a whole list unreadable, and 10,000 tasks take 30 MB instead of 4. The
+//! logs avoid it for [other reasons](super::logs).
 
 use std::collections::BTreeSet;
 
@@ -21,27 +23,29 @@ use super::error::DockerError;
 use super::http_client::{EngineCallLimits, LongRequest, failed};
 use crate::credentials::Redacted;
 
-/// Adding up the layers of many images, or deleting a large one, takes long on a busy disk.
+/// The limits for listing and removing images. Adding up the layers of many images, or deleting a large image, is slow
+/// on a busy disk.
 const IMAGE_STORE: EngineCallLimits = EngineCallLimits::seconds(120);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineVersion {
     /// The release version of the engine, such as `20.10.24`.
     pub engine: String,
-    /// The highest API version of the engine.
+    /// The highest API version that the engine supports, such as `1.41`.
     pub api: String,
     /// The lowest API version that the engine accepts.
     pub min_api: String,
-    /// The engine's platform; `None` where the engine does not state one.
+    /// `None` if the engine does not report its OS and architecture.
     pub platform: Option<Platform>,
 }
 
-/// The engine's answer about an image reference, which the engine got from the registry.
+/// The result of a registry lookup that the engine made for an image reference (`GET /distribution`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution {
-    /// The digest of the reference: of its index if it has one, else of its manifest.
+    /// The digest of the image index, or of the manifest if the image has no index.
     pub digest: Digest,
-    /// The platforms, without attestations; `None` if the engine does not know them (a single OCI manifest).
+    /// The image's platforms, without attestations. `None` if the engine does not know them, as for a single OCI
+    /// manifest.
     pub platforms: Option<Vec<Platform>>,
 }
 
@@ -63,14 +67,14 @@ impl Docker {
         })
     }
 
-    /// Makes the engine ask a registry about a reference.
+    /// Asks the engine to look up an image reference in its registry.
     ///
-    /// For a name that does not resolve this takes up to 40 s, and delays every other lookup and pull on that engine
-    /// (20.10): ask for one such name at a time.
+    /// If the registry's host name does not resolve, the call takes up to 40 s and delays every other lookup and pull
+    /// on that engine (Docker 20.10). Look up only one such name at a time.
     ///
     /// # Errors
-    /// 404 if the reference does not exist, 401 or 500 if the registry refuses (the message holds the reason), 400
-    /// if the text is not a reference.
+    /// Status 404 if the image does not exist, 401 or 500 if the registry refuses (the message has the reason), and 400
+    /// if `reference` is malformed.
     pub async fn distribution(&self, reference: &str, auth: Option<&Redacted>) -> Result<Distribution, DockerError> {
         let what = format!("asking the registry about {}", clean(reference));
         if let Err(error) = ImageRef::parse(reference) {
@@ -99,14 +103,15 @@ impl Docker {
         })
     }
 
-    /// Lists the images of this engine's node.
+    /// Lists the images on the connected node, with their unshared size and whether a container uses them.
     pub async fn node_images(&self) -> Result<Vec<NodeImage>, DockerError> {
         let what = "reading the images";
         let read = self.at_own_api(|api| async move {
             let client = self.bollard(what, &api, IMAGE_STORE, None)?;
             let with_sizes = ListImagesOptions { shared_size: true, ..ListImagesOptions::default() };
             let images = limited(what, IMAGE_STORE, client.list_images(Some(with_sizes))).await?;
-            // A container that appears in between must count, so containers are read last.
+            // Read the containers last, so that a container created between the two requests still marks its image as
+            // used.
             let all = ListContainersOptions { all: true, ..ListContainersOptions::default() };
             Ok((images, limited(what, IMAGE_STORE, client.list_containers(Some(all))).await?))
         });
@@ -126,7 +131,7 @@ impl Docker {
         Ok(images.collect())
     }
 
-    /// Removes an image without force, so the engine refuses if a container has begun to use it.
+    /// Removes an image without forcing, so the engine refuses if a container has started to use the image.
     pub async fn remove_image(&self, image: &NodeImage) -> Result<(), DockerError> {
         let what = "removing an image";
         self.may_write(what)?;
@@ -136,7 +141,8 @@ impl Docker {
                 limited(what, IMAGE_STORE, client.remove_image(name, None::<RemoveImageOptions>, None)).await
             })
         };
-        // The engine removes an image with several names only name by name. Its id is safer, since a tag may have moved by now.
+        // Try the id first, because a tag may point to another image by now. If the image has several names, the engine
+        // only removes it name by name.
         let names = match Box::pin(remove(image.id.as_str())).await {
             Err(DockerError::Http { status: 409, message, .. }) if message.contains("multiple repositories") => {
                 &image.names
@@ -152,7 +158,7 @@ impl Docker {
         Ok(())
     }
 
-    /// Creates a bollard client on our transport, for this API version.
+    /// Creates a bollard client that sends its requests through pinnace's connection pool, with API version `api`.
     fn bollard(
         &self,
         what: &str,
@@ -166,7 +172,7 @@ impl Docker {
             .map(|(major_version, minor_version)| ClientVersion { major_version, minor_version })
             .ok_or_else(|| DockerError::bad(what, "the API version is not of the form MAJOR.MINOR"))?;
         let http = self.http().clone();
-        // The credentials are encoded already, for the writes that send them too.
+        // `auth` is already encoded as a header value, because service updates send it too.
         let auth = auth.and_then(|auth| HeaderValue::from_str(auth.reveal()).ok());
         let transport = move |request: BollardRequest| {
             let (http, auth) = (http.clone(), auth.clone());
@@ -185,7 +191,8 @@ impl Docker {
     }
 }
 
-/// Limits the time of a whole bollard call: bollard's own limit covers the head only, not the body.
+/// Applies a timeout to a whole bollard call, and converts its error. bollard's own timeout covers the response headers
+/// but not the body.
 async fn limited<T>(
     what: &str,
     limit: EngineCallLimits,

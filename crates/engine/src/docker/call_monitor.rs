@@ -1,4 +1,4 @@
-//! Watches the calls to a cluster: how long answers take, and whether the managers accept writes.
+//! Tracks the health of the calls to a cluster: how long responses take, and whether the managers accept writes.
 
 use std::sync::Mutex;
 
@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use super::error::DockerError;
 
-/// What the calls of all clones of a client showed.
+/// Response times and failed writes, shared by all clones of a client.
 #[derive(Default)]
 pub(super) struct CallMonitor {
     times: Mutex<AnswerTimes>,
@@ -16,14 +16,15 @@ pub(super) struct CallMonitor {
 }
 
 impl CallMonitor {
-    /// Takes in the time that a read took.
+    /// Records how long a read took, and notifies subscribers if the cluster has become slow or has recovered.
     pub(super) fn answered(&self, sent: Time, answered: Time) {
         let Ok(mut times) = self.times.lock() else { return };
         let slow = times.record(sent, answered);
         self.health.send_if_modified(|health| std::mem::replace(&mut health.slow, slow) != slow);
     }
 
-    /// Takes in the result of a write that was sent at this time.
+    /// Records the result of a write. The first write that times out or finds no leader is remembered until a write
+    /// succeeds.
     pub(super) fn wrote<T>(&self, sent: Time, done: &Result<T, DockerError>) {
         match done {
             Ok(_) => self.accepted(),
@@ -38,18 +39,17 @@ impl CallMonitor {
         }
     }
 
-    /// Follows what the calls show.
     pub(super) fn follow(&self) -> watch::Receiver<CallHealth> {
         self.health.subscribe()
     }
 
-    /// Forgets a write that failed: the managers have accepted another one since.
+    /// Clears the record of a failed write, because the managers accept writes again.
     pub(super) fn accepted(&self) {
         self.health.send_if_modified(|health| health.failed_write.take().is_some());
     }
 }
 
-/// Returns whether the managers did not accept a write. A refusal is none of this, and neither is a connection that breaks.
+/// True if a write timed out or found no leader. A refused request or a broken connection does not count.
 fn is_unaccepted(fault: &DockerError) -> bool {
     let is_late = |message: &str| message.contains("DeadlineExceeded") || message.contains("deadline exceeded");
     match fault {

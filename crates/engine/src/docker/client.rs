@@ -1,5 +1,7 @@
-//! The engine client: the engine's own API version in every path, a limit on every call, and no writes in read-only
-//! mode.
+//! [`Docker`], the client for one swarm, and the basic requests that the other files build on.
+//!
+//! Requests use the engine's own API version, and have a time limit. In read-only mode, writes are refused before they
+//! are sent.
 
 mod node_engines;
 
@@ -41,14 +43,13 @@ use crate::process::Process;
 pub(crate) const READ: EngineCallLimits = EngineCallLimits::seconds(10);
 /// The limits of a write: longer than the engine's own 20 s, so that its answer arrives.
 pub(crate) const WRITE: EngineCallLimits = EngineCallLimits::seconds(30);
-/// The limits of a registry lookup by the engine, which takes up to 40 s for a name that does not resolve.
+/// The limits of a registry lookup through the engine, which takes up to 40 s if the host name does not resolve.
 pub(crate) const LOOKUP: EngineCallLimits = EngineCallLimits::seconds(45);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ping {
-    /// The highest API version of the engine.
     pub api: String,
-    /// The time by the engine's clock, in whole seconds.
+    /// The engine's time from the `Date` header, in whole seconds. `None` if the header is missing or malformed.
     pub date: Option<SwarmTime>,
 }
 
@@ -63,7 +64,7 @@ struct DockerInner {
     endpoint: Endpoint,
     managers: Managers,
     read_only: bool,
-    /// The clock of the swarm's leader.
+    /// How far the swarm leader's clock is ahead of this machine's.
     offset: LeaderClock,
     node_clocks: Mutex<NodeClocks>,
     calls: CallMonitor,
@@ -71,7 +72,7 @@ struct DockerInner {
     held: Mutex<HeldSpecs>,
     keeps_releases: AtomicBool,
     node_engines: NodeEngines,
-    /// The platforms of the nodes, as they were last listed.
+    /// The distinct platforms in the most recent list of nodes.
     platforms: Mutex<Vec<Platform>>,
 }
 
@@ -82,7 +83,7 @@ impl std::fmt::Debug for Docker {
 }
 
 impl Docker {
-    /// Creates a client; nothing is sent yet. If `read_only`, every call that is not a GET is refused.
+    /// Creates a client without connecting. If `read_only` is true, every request other than a GET is refused.
     ///
     /// # Errors
     /// [`DockerError::Endpoint`] if the endpoint's certificates cannot be used.
@@ -90,11 +91,11 @@ impl Docker {
         Self::with_other_managers(endpoint, &[], &http::HeaderMap::new(), read_only)
     }
 
-    /// Creates a client like [`Docker::new`], for a cluster with other managers that are used when the first one does not
-    /// answer, or is no manager any more. `headers` go with each request.
+    /// Creates a client that fails over to `others` when the endpoint does not respond or is no longer a manager.
+    /// `headers` are sent with every request.
     ///
     /// # Errors
-    /// [`DockerError::Endpoint`] if the certificates of one cannot be used.
+    /// [`DockerError::Endpoint`] if the certificates of any of the managers cannot be used.
     pub fn with_other_managers(
         endpoint: Endpoint,
         others: &[EngineAddress],
@@ -120,7 +121,8 @@ impl Docker {
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
 
-    /// Makes it the client of another process than this one on the machine's clock: for a simulated swarm.
+    /// Replaces the real process, which supplies the clock and ids, with another one. Tests and the demo use this with
+    /// a simulated swarm.
     #[must_use]
     pub fn used_by(self, process: Process) -> Self {
         Self { process: Arc::new(process), ..self }
@@ -130,7 +132,7 @@ impl Docker {
         &self.process
     }
 
-    /// Returns the platforms that the nodes had when they were last listed.
+    /// Returns the distinct platforms in the most recent list of nodes, without making a request.
     pub(crate) fn node_platforms(&self) -> Vec<Platform> {
         crate::lock(&self.inner.platforms).clone()
     }
@@ -153,7 +155,7 @@ impl Docker {
         self.inner.read_only
     }
 
-    /// Returns the address of the engine in use, in the form used by faults.
+    /// Returns the address of the manager in use, as error messages show it.
     pub fn address(&self) -> String {
         self.inner.managers.current().address.clone()
     }
@@ -162,7 +164,7 @@ impl Docker {
         self.process.clock()
     }
 
-    /// Returns how far the leader's clock is ahead of this machine's, as far as it is known.
+    /// Returns the current estimate of how far the swarm leader's clock is ahead of this machine's.
     pub(crate) fn clock_offset(&self) -> ClockOffset {
         self.inner.offset.get()
     }
@@ -187,18 +189,21 @@ impl Docker {
         self.inner.offset.set_manager_lead(clocks.lead_of_connected_node());
     }
 
-    /// Checks the estimate of a node's clock against the stamp of the newest line in one of its logs.
+    /// Checks the estimated offset of a node's clock against `stamp`, the timestamp of the newest line in a log from
+    /// that node.
     pub(super) fn check_node_clock(&self, node: &NodeId, stamp: SwarmTime) {
         let (now, lead) = (self.manager_time(), self.inner.offset.assumed_manager_lead());
         self.update_node_clocks(|clocks| clocks.check_against_log(node, stamp, now, lead));
     }
 
-    /// Returns the time by the connected manager's clock, or by the leader's once events have shown that.
+    /// Returns the current time by the connected manager's clock. Once events have revealed the leader's clock, that
+    /// clock is used instead.
     pub(super) fn manager_time(&self) -> SwarmTime {
         ClockOffset(self.clock_offset().0 + self.inner.offset.assumed_manager_lead()).to_swarm(self.clock().now())
     }
 
-    /// Learns the leader's clock from the time at which it wrote an object, whose event has just arrived.
+    /// Refines the estimate of the leader's clock. `written` is the leader's timestamp on an event that has just
+    /// arrived.
     pub(super) fn hear_leader(&self, written: SwarmTime) {
         self.inner.offset.hear(written, self.clock().now());
     }
@@ -207,12 +212,14 @@ impl Docker {
         self.inner.calls.follow()
     }
 
-    /// Forgets a write that failed: an event or a new leader proves that writes work, or the operator wants to try again.
+    /// Clears the record of a failed write. Call this when an event or a new leader proves that writes work, or when
+    /// the operator wants to retry.
     pub(crate) fn forget_failed_write(&self) {
         self.inner.calls.accepted();
     }
 
-    /// Returns whether the last list of services had the key of the releases. A swarm without it is asked nothing about them.
+    /// True if the last list of services included the service that holds the release key. If false, requests for
+    /// releases can be skipped.
     pub fn keeps_releases(&self) -> bool {
         self.inner.keeps_releases.load(Ordering::Relaxed)
     }
@@ -237,10 +244,11 @@ impl Docker {
         &self.inner.managers.current().base
     }
 
-    /// Pings the engine and refreshes its API version. Of several managers, uses the first that answers.
+    /// Pings the engine, and refreshes the cached API version. If there are several managers, selects the first one
+    /// that responds.
     ///
     /// # Errors
-    /// A fault if the engine does not answer, or if the other side is not a Docker Engine.
+    /// Fails if no engine responds, or if the server is not a Docker Engine.
     pub async fn ping(&self) -> Result<Ping, DockerError> {
         let ping = self.inner.managers.choose(|manager| self.admit(manager)).await?;
         *lock(&self.inner.api) = Some(ping.api.clone());
@@ -250,7 +258,7 @@ impl Docker {
         Ok(ping)
     }
 
-    /// Pings a manager, and checks that it is one of the right swarm.
+    /// Pings a manager, and checks that it is a supported Docker Engine and belongs to the expected swarm.
     async fn admit(&self, manager: &Manager) -> Result<Ping, DockerError> {
         let what = "reading the Docker version";
         let request = build(what, Method::GET, &format!("{}/_ping", manager.base), Bytes::new(), &[])?;
@@ -260,7 +268,8 @@ impl Docker {
         };
         let api = header("api-version").filter(|api| is_version(api));
         let status = answer.status.as_u16();
-        // A proxy that refuses the call, or finds no engine behind it, says nothing about versions either.
+        // A proxy that refuses the call, or cannot reach its engine, sends no version header. Report its status instead
+        // of `NotAnEngine`.
         if !answer.status.is_success() && (api.is_some() || matches!(status, 401 | 403 | 407 | 429 | 500..)) {
             return Err(DockerError::http(what, status, &answer.body).of_call(&Method::GET, "/_ping"));
         }
@@ -279,7 +288,8 @@ impl Docker {
         Ok(Ping { api, date: date.map(|at| SwarmTime::from_millis(at.as_millisecond())) })
     }
 
-    /// Leaves the manager in use after a fault that another one may not have; the next call chooses again.
+    /// Switches to the next manager if the error may be specific to manager `used`, and returns true if so. The next
+    /// request then starts with a ping.
     fn leave_manager(&self, used: usize, fault: &DockerError) -> bool {
         let has_others = self.inner.managers.leave(used, fault);
         if has_others {
@@ -288,7 +298,7 @@ impl Docker {
         has_others
     }
 
-    /// Returns the engine's own API version; it is requested once.
+    /// Returns the engine's own API version, and pings the engine if the version is not cached.
     pub async fn api(&self) -> Result<String, DockerError> {
         let known = lock(&self.inner.api).clone();
         match known {
@@ -297,8 +307,10 @@ impl Docker {
         }
     }
 
-    /// Makes a call at the engine's own API version. If the engine refuses that version, another engine now answers at
-    /// this address (after an upgrade, a downgrade, or behind a balancer): asks for its version, and calls once more.
+    /// Runs `call` with the engine's own API version.
+    ///
+    /// If the version is refused, a different engine has taken over the address, for example after an upgrade, a
+    /// downgrade or behind a load balancer. The call is then retried once with the new engine's version.
     pub(super) async fn at_own_api<T, F>(&self, call: impl Fn(String) -> F) -> Result<T, DockerError>
     where
         F: Future<Output = Result<T, DockerError>>,
@@ -312,20 +324,21 @@ impl Docker {
         if now == used { done } else { call(now).await }
     }
 
-    /// Compares the API version in the head of an answer with the known one. If another engine answered, the next call
-    /// pings: a write at a lower version than the engine's own would silently drop what the version does not know.
+    /// Drops the cached API version if a response header reports a different one, so that the next call pings. A write
+    /// with an older version than the engine's would silently lose newer fields.
     pub(super) fn notice_api(&self, headers: &http::HeaderMap) {
         let Some(told) = headers.get("api-version").and_then(|api| api.to_str().ok()) else { return };
         lock(&self.inner.api).take_if(|known| known != told);
     }
 
-    /// Sends a GET and parses the answer as JSON; an error status is a fault.
+    /// Sends a GET, and parses the response as JSON. An HTTP error status becomes an error.
     pub(super) async fn get<T: DeserializeOwned>(&self, what: &str, path: &str) -> Result<T, DockerError> {
         let body = self.get_bytes(what, path).await?;
         serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))
     }
 
-    /// Like [`Docker::get`], for an answer that may take a second. It neither counts as a slow cluster, nor keeps other calls waiting.
+    /// Sends a GET whose JSON response may take a second. The delay does not mark the cluster as slow, and does not
+    /// block other calls.
     pub(super) async fn get_slowly<T: DeserializeOwned>(&self, what: &str, path: &str) -> Result<T, DockerError> {
         let _turn = self.http().long_turn(super::http_client::LongRequest::Slow).await;
         let request =
@@ -334,13 +347,13 @@ impl Docker {
         serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))
     }
 
-    /// Sends a GET and returns the whole body; an error status is a fault.
+    /// Sends a GET, and returns the whole body. An HTTP error status becomes an error.
     pub(super) async fn get_bytes(&self, what: &str, path: &str) -> Result<Bytes, DockerError> {
         Ok(self.get_with_api(what, path).await?.0)
     }
 
-    /// Sends a GET like [`Docker::get_bytes`]; also returns the API version of the engine that answered. If the manager in
-    /// use does not answer, another one is asked once.
+    /// Sends a GET, and returns the body and the API version of the engine that responded. If the current manager does
+    /// not respond, retries once on another manager.
     pub(super) async fn get_with_api(&self, what: &str, path: &str) -> Result<(Bytes, String), DockerError> {
         let used = self.inner.managers.in_use();
         match self.get_from_current(what, path).await {
@@ -365,7 +378,7 @@ impl Docker {
         .await
     }
 
-    /// Sends a GET and returns the body as a stream; an error status is a fault.
+    /// Sends a GET, and returns the body as a stream. An HTTP error status becomes an error.
     pub(super) async fn get_stream(&self, what: &str, path: &str) -> Result<hyper::body::Incoming, DockerError> {
         self.at_own_api(|api| async move {
             let manager = self.inner.managers.current();
@@ -397,13 +410,15 @@ impl Docker {
         self.may_write(what)?;
         let (method, body, used) = (&method, &body, self.inner.managers.in_use());
         let done = self.at_own_api(|api| async move { self.write_at(&api, what, method, path, body, headers).await });
-        // It may have been carried out: whoever made it reads the object again, from another manager.
+        // Never retry, because the write may have been applied. The caller reads the object again, from another manager
+        // if necessary.
         done.boxed().await.inspect_err(|fault| {
             let _ = self.leave_manager(used, fault);
         })
     }
 
-    /// Sends a write like [`Docker::write`], at this API version and no other.
+    /// Sends a write with exactly the API version `api`, without retrying. The request continues even if the caller
+    /// stops waiting.
     pub(super) async fn write_at(
         &self,
         api: &str,
@@ -424,7 +439,8 @@ impl Docker {
         done
     }
 
-    /// Sends a POST that changes nothing in the swarm, so its failure says nothing about the managers.
+    /// Sends a POST that does not change the swarm's state, such as an exec. A failure therefore does not count against
+    /// the managers' health.
     pub(super) async fn post_to_engine(
         &self,
         what: &str,
@@ -479,7 +495,7 @@ pub(super) fn build(
 
 const KEEP: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// Percent-encodes a text for one path segment or one query value.
+/// Percent-encodes text for use as one path segment or one query value.
 pub(super) fn encoded(text: &str) -> String {
     utf8_percent_encode(text, KEEP).to_string()
 }
@@ -488,7 +504,8 @@ pub(super) fn strs(ids: &[ServiceId]) -> Vec<&str> {
     ids.iter().map(ServiceId::as_str).collect()
 }
 
-/// Formats the `filters` query of a list call: the values of one key are alternatives, and all keys must match.
+/// Formats the `filters` parameter of a list request. An object must match every key, with any one of that key's
+/// values.
 pub(super) fn filters(pairs: &[(&str, &[&str])]) -> String {
     let map: std::collections::BTreeMap<_, _> = pairs.iter().copied().collect();
     format!("filters={}", encoded(&serde_json::to_string(&map).unwrap_or_default()))

@@ -1,4 +1,4 @@
-//! What the `config.json` of Docker's CLI says about engines: the current context, and headers for each request.
+//! Reads the connection settings in the Docker CLI's `config.json`: the current context, and custom HTTP headers.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,7 +19,7 @@ pub(super) struct ClientFile {
 }
 
 impl ClientFile {
-    /// Reads the file; one that is missing or empty says nothing.
+    /// Reads `config.json` in `folder`. A missing or empty file gives the defaults.
     pub(super) fn read(folder: Option<&Path>) -> Result<Self, DockerError> {
         let Some(path) = folder.map(|folder| folder.join("config.json")) else {
             return Ok(Self::default());
@@ -45,11 +45,11 @@ impl ClientFile {
     }
 }
 
-/// Returns the headers for each request to an engine: those of `DOCKER_CUSTOM_HEADERS` if it is set, else `HttpHeaders` of
-/// the file (docker/cli, `cli_options.go`).
+/// Returns the custom headers to send with every request to an engine. As in the Docker CLI (`cli_options.go`),
+/// `DOCKER_CUSTOM_HEADERS` replaces `HttpHeaders` in `config.json`.
 ///
 /// # Errors
-/// If one is no header. Its value may be a secret, and is not repeated.
+/// Fails if an entry is not a valid header. The message omits the value, which may be a secret.
 pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<HeaderMap, DockerError> {
     let (pairs, place): (Vec<(String, Option<String>)>, _) = if let Some(list) = variable {
         let pair = |field: String| match field.split_once('=') {
@@ -58,7 +58,7 @@ pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<H
         };
         (fields(list).into_iter().map(pair).collect(), "DOCKER_CUSTOM_HEADERS")
     } else {
-        // A broken file must not keep anybody from an engine that is named otherwise.
+        // Ignore a broken file, so that `--host` or `DOCKER_HOST` still works.
         let headers = ClientFile::read(folder).ok().and_then(|file| file.headers).unwrap_or_default();
         (headers.into_iter().map(|(name, value)| (name, Some(value))).collect(), "HttpHeaders in Docker's config.json")
     };
@@ -77,7 +77,8 @@ pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<H
     pairs.into_iter().enumerate().map(header).collect()
 }
 
-/// Splits a line of CSV: a field with a comma is in quotes, within which `""` is one.
+/// Splits a line of CSV into fields. A field that contains a comma is quoted, and `""` inside quotes is a literal
+/// quote.
 fn fields(line: &str) -> Vec<String> {
     let (mut all, mut field, mut is_quoted) = (Vec::new(), String::new(), false);
     let mut chars = line.chars().peekable();

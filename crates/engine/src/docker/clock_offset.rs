@@ -1,42 +1,45 @@
-//! The leader's clock, compared with this machine's.
+//! Estimates how far the swarm leader's clock is from this machine's.
 //!
-//! Every age on the screen is a difference of two times. The swarm's leader writes those of all objects (swarmkit,
-//! `manager/state/store`), and this machine's clock may disagree with it. The clocks of the other nodes are in `node_clocks`.
+//! The leader timestamps all swarm objects (swarmkit, `manager/state/store`). If this machine's clock disagrees with
+//! the leader's, every displayed age would be wrong. `node_clocks` handles the clocks of the other nodes.
 //!
-//! Any manager answers, and only its own clock is known at once. So its time counts until the leader's is known, from
-//! events: they have the time at which the leader wrote the object, and arrive a moment later.
+//! The connected manager may not be the leader, and at first only that manager's clock is known. It serves as the
+//! estimate until events reveal the leader's clock: an event carries the time at which the leader wrote the object, and
+//! arrives a moment later.
 
 use std::sync::Mutex;
 
 use crate::lock;
 use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
-/// The least difference between two clocks that is corrected, in milliseconds: an HTTP date has whole seconds only, and
-/// its answer was on its way for a while.
+/// The smallest clock difference that is corrected, in milliseconds. An HTTP date has only whole seconds, and the
+/// response takes time to arrive.
 pub(super) const LEAST: i64 = 5_000;
 
-/// The least time between two events that confirm each other, in milliseconds: a manager that was cut off gets those of
-/// minutes at once.
+/// How far apart two events must arrive to confirm a clock offset, in milliseconds. A manager that was disconnected
+/// receives minutes of old events at once.
 const APART: i64 = 1_000;
 
-/// How far the leader's clock is ahead of this machine's, as far as it is known.
+/// The current estimate of how far the leader's clock is ahead of this machine's.
 #[derive(Debug, Default)]
 pub(super) struct LeaderClock(Mutex<LearnedOffset>);
 
 #[derive(Debug, Default)]
 struct LearnedOffset {
-    /// The offset in milliseconds.
+    /// In milliseconds; positive if the swarm's clock is ahead.
     offset: i64,
-    /// Set once the leader's clock is known.
+    /// True once events have confirmed the offset. Until then, the offset comes from the connected manager's clock.
     is_of_leader: bool,
-    /// How far the answering manager's clock is ahead of the leader's, in milliseconds.
+    /// How far the connected manager's clock is ahead of the leader's, in milliseconds.
     manager_lead: i64,
-    /// The offset that the last event showed, and the time of its arrival.
+    /// The offset that an earlier event suggested, and when that event arrived. A later event has to confirm the
+    /// offset.
     last: Option<(i64, Time)>,
 }
 
 impl LearnedOffset {
-    /// Changes the offset if it is clearly another one, so that objects that are read again have the same times.
+    /// Changes the offset only if the new value is clearly different, so that an object has the same times whenever it
+    /// is read.
     fn set(&mut self, offset: i64) {
         if (offset - self.offset).abs() >= LEAST {
             self.offset = if offset.abs() < LEAST { 0 } else { offset };
@@ -45,7 +48,7 @@ impl LearnedOffset {
 }
 
 impl LeaderClock {
-    /// Compares the time of the manager that answers with this machine's.
+    /// Estimates the offset from the connected manager's time, unless the leader's clock is already known.
     pub(super) fn learn(&self, theirs: SwarmTime, ours: Time) {
         let mut known = lock(&self.0);
         if !known.is_of_leader {
@@ -53,7 +56,8 @@ impl LeaderClock {
         }
     }
 
-    /// Compares the time at which the leader wrote an object with that at which its event arrived.
+    /// Estimates the offset from an event's timestamp and its time of arrival. The estimate is used once two events
+    /// agree.
     pub(super) fn hear(&self, written: SwarmTime, arrived: Time) {
         let mut known = lock(&self.0);
         let offset = ClockOffset::between(written, arrived).0;
@@ -68,12 +72,13 @@ impl LeaderClock {
         }
     }
 
-    /// Sets how far the answering manager's clock is ahead of the leader's, in milliseconds.
+    /// Sets how far the connected manager's clock is ahead of the leader's, in milliseconds.
     pub(super) fn set_manager_lead(&self, lead: i64) {
         lock(&self.0).manager_lead = lead;
     }
 
-    /// Returns the part of that lead which [`Self::get`] subtracts: none, once events have shown the leader's own clock.
+    /// Returns the milliseconds that [`Self::get`] subtracts because the connected manager's clock is ahead of the
+    /// leader's. Zero once events have revealed the leader's own clock.
     pub(super) fn assumed_manager_lead(&self) -> i64 {
         let known = lock(&self.0);
         if known.is_of_leader { 0 } else { known.manager_lead }
@@ -115,7 +120,7 @@ mod tests {
         let hour = 3_600_000;
         offset.learn(swarm(3 * hour), Time(0));
         assert_eq!(offset.get().0, 3 * hour, "the leader's clock is not known");
-        // The manager was cut off, and gets the events of five minutes at once.
+        // The manager was disconnected, and receives five minutes of events at once.
         for late in [300, 240, 20] {
             offset.hear(swarm(-late * 1000), Time(late));
         }
@@ -125,7 +130,7 @@ mod tests {
         assert_eq!(offset.get().0, 0);
         offset.learn(swarm(3 * hour), Time(20_000));
         assert_eq!(offset.get().0, 0);
-        // Another manager leads now, whose clock is an hour behind.
+        // A new leader is elected, whose clock is an hour behind.
         offset.hear(swarm(30_000 - hour), Time(30_100));
         offset.hear(swarm(32_000 - hour), Time(32_100));
         assert_eq!(offset.get().0, -hour - 100);

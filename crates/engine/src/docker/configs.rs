@@ -1,8 +1,9 @@
-//! Swarm configs, the storage of the journal.
+//! Reads and writes swarm configs, in which the journal and the releases are stored.
 //!
-//! A name is claimed atomically across all managers, data is immutable, and labels change by compare-and-swap on the
-//! version index (observed on 20.10.24 and 26.1). A failed write does not tell whether it was carried out, or still
-//! will be: read the config again.
+//! The journal relies on three properties (observed on Docker 20.10.24 and 26.1): a name is claimed atomically across
+//! all managers, the data is immutable, and labels change by compare-and-swap on the version index.
+//!
+//! A failed write may have been applied, or may still be applied later. Read the config again to find out.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,24 +24,25 @@ use pinnace_core::swarm::secret_reference::SecretKind;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
 
-/// The most milliseconds that a write may take to show the leader's clock.
+/// A write must finish within this many milliseconds for its timestamp to be used as a sample of the leader's clock.
 const PROMPT_WRITE: i64 = 1000;
-/// The time limit for a list of configs: it can be long.
+/// The time limit for listing configs. The response includes their data, so it can be large.
 const LIST: Duration = Duration::from_secs(30);
 
-/// A stored config. Its labels are exact, not cleaned, as they are written back: clean them before they are shown.
+/// A swarm config with its data. The labels are not sanitized, because updates write them back. Pass them through
+/// `clean` before displaying them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigObject {
     pub id: String,
     /// The version index, for the compare-and-swap of label updates.
     pub index: u64,
-    /// The creation time; `None` if it cannot be read.
+    /// `None` if the timestamp is missing or malformed.
     pub created: Option<Time>,
-    /// The time of the last update; `None` if it cannot be read.
+    /// `None` if the timestamp is missing or malformed.
     pub updated: Option<Time>,
     pub name: String,
     pub labels: BTreeMap<String, String>,
-    /// The decoded data.
+    /// The content, already decoded from base64.
     pub data: Vec<u8>,
 }
 
@@ -68,8 +70,8 @@ struct ConfigSpec {
     data: Value,
 }
 
-/// Reads a config; `None` without an id or a name. Whatever else is missing or of another type is left out of it, so that
-/// the audit of the journal can name the config.
+/// Decodes a config, or returns `None` if it has no id or name. Other missing or malformed fields are tolerated, so
+/// that the journal audit can still name the config.
 pub(super) fn config(raw: &RawValue, offset: ClockOffset) -> Option<ConfigObject> {
     let SwarmConfigJson { id, version, created_at, updated_at, spec } = serde_json::from_str(raw.get()).ok()?;
     let time = |value: &Value| offset.read(value.as_str()?);
@@ -87,7 +89,8 @@ pub(super) fn config(raw: &RawValue, offset: ClockOffset) -> Option<ConfigObject
 }
 
 impl Docker {
-    /// Lists the configs that have all these labels, each `key` or `key=value`. `read` takes what is needed of each.
+    /// Lists the configs that have all of `labels`, each written as `key` or `key=value`. `read` extracts what the
+    /// caller needs from each config, or skips it by returning `None`.
     pub async fn configs<T>(
         &self,
         labels: &[&str],
@@ -96,7 +99,8 @@ impl Docker {
         self.each_config(&filters(&[("label", labels)]), read).await
     }
 
-    /// Lists the configs whose names begin with one of these prefixes. `read` takes what is needed of each.
+    /// Lists the configs whose names start with any of `prefixes`. `read` extracts what the caller needs from each
+    /// config, or skips it by returning `None`.
     pub(crate) async fn configs_named<T>(
         &self,
         prefixes: &[&str],
@@ -107,7 +111,8 @@ impl Docker {
         self.each_config(&filters(&[("name", prefixes)]), of_prefixes).await
     }
 
-    /// Reads a list config by config as it arrives: anybody may store many large ones, and they must not hide the others.
+    /// Streams a list of configs, and passes each config to `read` as it arrives. Anyone can store many large configs,
+    /// and their size must not make the list unreadable.
     async fn each_config<T>(
         &self,
         filters: &str,
@@ -139,10 +144,10 @@ impl Docker {
         tokio::time::timeout(LIST, whole).await.unwrap_or_else(|_| Err(DockerError::timeout(what, LIST)))
     }
 
-    /// Reads the config with this id or exact name.
+    /// Reads a config by its id or exact name.
     ///
     /// # Errors
-    /// A fault if it cannot be read or does not exist ([`DockerError::is_not_found`]).
+    /// Fails if the config cannot be read or does not exist ([`DockerError::is_not_found`]).
     pub async fn config(&self, id_or_name: &str) -> Result<ConfigObject, DockerError> {
         let what = "reading a config of the journal";
         let body = self.get_bytes(what, &format!("/configs/{}", encoded(id_or_name))).await?;
@@ -150,7 +155,8 @@ impl Docker {
         self.read_config(raw).ok_or_else(|| DockerError::bad(what, "it is not a config"))
     }
 
-    /// Decodes a config. If pinnace has just created it, its date shows the leader's clock.
+    /// Decodes a config. If pinnace has just created the config, its creation time also refines the estimate of the
+    /// leader's clock.
     fn read_config(&self, raw: &RawValue) -> Option<ConfigObject> {
         let offset = self.clock_offset();
         let read = config(raw, offset)?;
@@ -160,12 +166,13 @@ impl Docker {
         if self.clock_offset() == offset { Some(read) } else { config(raw, self.clock_offset()) }
     }
 
-    /// Returns whether a secret or a config exists, by its id. The body of the answer is not read: a config's has its data.
+    /// True if the secret or config with this id exists. The response body is not read, because for a config it
+    /// includes the data.
     pub(crate) async fn has_secret(&self, kind: SecretKind, id: &str) -> Result<bool, DockerError> {
         let word = kind.word();
         match self.get_stream(&format!("looking for a {word}"), &format!("/{word}s/{}", encoded(id))).await {
             Ok(_) => Ok(true),
-            // A proxy may answer 404 to a call that it does not pass on; these words are the engine's.
+            // A proxy may return 404 for a call that it blocks, so check for the engine's own message.
             Err(DockerError::Http { status: 404, message, .. })
                 if message.contains(&format!("{word} {id} not found")) =>
             {
@@ -175,11 +182,12 @@ impl Docker {
         }
     }
 
-    /// Creates a config and returns its id. Data is 1 to 1,023,999 bytes, names up to 64 of `[a-zA-Z0-9-_.]`.
+    /// Creates a config, and returns its id. The data must be 1 to 1,023,999 bytes, and the name at most 64 characters
+    /// from `[a-zA-Z0-9-_.]`.
     ///
     /// # Errors
-    /// [`DockerError::is_name_conflict`] if the name is taken. After a fault that is not [`DockerError::is_final`] the write may
-    /// still be carried out.
+    /// [`DockerError::is_name_conflict`] if the name is taken. Unless [`DockerError::is_final`] is true, the write may
+    /// still be applied.
     pub async fn create_config(
         &self,
         name: &str,
@@ -196,7 +204,7 @@ impl Docker {
         let sent = self.manager_time();
         let answer = self.write(what, Method::POST, "/configs/create", Bytes::from(body), &[]).await?;
         let made: CreatedConfig = serde_json::from_slice(&answer).map_err(|error| DockerError::bad(what, error))?;
-        // After a slow write, it is not known when the leader dated the config.
+        // After a slow write, the moment at which the leader timestamped the config is too uncertain.
         if self.manager_time().millis() - sent.millis() < PROMPT_WRITE {
             self.update_node_clocks(|clocks| clocks.note_created_config(&made.id, sent));
         }
@@ -206,8 +214,8 @@ impl Docker {
     /// Replaces a config's labels, if its version index is still `index`.
     ///
     /// # Errors
-    /// [`DockerError::is_out_of_sequence`] if the index has moved. After a fault that is not [`DockerError::is_final`] the write
-    /// may still be carried out.
+    /// [`DockerError::is_out_of_sequence`] if the index has changed. Unless [`DockerError::is_final`] is true, the
+    /// write may still be applied.
     pub async fn update_config_labels(
         &self,
         id: &str,

@@ -1,4 +1,5 @@
-//! Commands that run beside a service's tasks: by exec in a container of the connected engine, or as a job anywhere.
+//! Runs commands next to a service's tasks: with `exec` in a container on the connected node, or in a helper job on any
+//! node.
 
 use bytes::Buf;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
@@ -10,34 +11,34 @@ use super::http_client::EngineCallLimits;
 use super::jobs::{COMMAND_TIMEOUT, EVICTED};
 use super::{Docker, DockerError, LogRange, LogTarget};
 
-/// The container of a task that should run.
+/// The container of a task that is starting or running.
 #[derive(Clone)]
 pub(crate) struct Container {
     pub service: ServiceId,
     pub task: String,
     pub node: NodeId,
     pub hostname: String,
-    /// Its networks with their addresses, without the ingress network.
+    /// Pairs of network id and the container's IP address in that network. The ingress network is left out.
     pub addresses: Vec<(String, String)>,
     pub(super) id: String,
-    /// The task's template, which has the values of its variables.
+    /// The task's spec. It includes the values of environment variables, so it must not be logged.
     pub(super) template: Value,
-    /// The ports that its node publishes for it alone.
+    /// The ports that the task publishes in host mode.
     ports: Value,
 }
 
-/// A command that runs once, beside a container.
+/// A command that runs once in a helper service, on the node and networks of an existing container.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Job {
     pub name: String,
-    /// The id of its change; empty if it has none.
+    /// The id of the change that the job belongs to; empty if there is none.
     pub change: String,
     pub command: Vec<String>,
-    /// The secret that it gets, at `/run/secrets/` under its name.
+    /// The name of a secret to mount at `/run/secrets/NAME`.
     pub secret: Option<String>,
-    /// The names of the container's variables that it gets.
+    /// The names of the environment variables to copy from the container.
     pub variables: &'static [&'static str],
-    /// Its image, if that is not the container's, and the login for it.
+    /// The image to run, which `login` gives access to. `None` uses the container's image.
     pub image: Option<String>,
     pub login: Option<pinnace_core::text::redacted::Redacted>,
 }
@@ -73,7 +74,7 @@ impl Container {
         !entries(&self.template["Networks"]).is_empty()
     }
 
-    /// Returns the port at which its node publishes one of its own.
+    /// Returns the node's port that is published in host mode for the container's TCP port `port`.
     pub(crate) fn host_port(&self, port: u16) -> Option<u16> {
         let entry = entries(&self.ports)
             .iter()
@@ -81,7 +82,7 @@ impl Container {
         entry["PublishedPort"].as_u64()?.try_into().ok()
     }
 
-    /// Returns the file in which it has a secret, by the secret's name.
+    /// Returns the path at which the secret `name` is mounted in the container.
     pub(crate) fn secret_file(&self, name: &str) -> Option<String> {
         let secret =
             entries(&self.template["ContainerSpec"]["Secrets"]).iter().find(|secret| secret["SecretName"] == name)?;
@@ -89,14 +90,16 @@ impl Container {
         Some(if file.starts_with('/') { file.to_owned() } else { format!("/run/secrets/{file}") })
     }
 
-    /// Returns the value of a variable that is known to be no secret.
+    /// Returns the value of an environment variable. Use this only for variables that are known not to be secret.
     pub(crate) fn setting(&self, name: &str) -> Option<&str> {
         let mut variables = entries(&self.template["ContainerSpec"]["Env"]).iter();
         variables.find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
     }
 
-    /// Returns the task of a job with this container's image, user, networks and placement, on its node: there the image is
-    /// cached, which needs no credentials. It has no mounts, and its command replaces the entrypoint.
+    /// Builds the task template of a job with this container's image, user, networks and placement constraints.
+    ///
+    /// The job runs on the container's node, where the image is cached, so it needs no registry credentials. It has no
+    /// mounts, and its command replaces the entrypoint.
     pub(super) fn job_template(&self, job: &Job, secrets: &[Value]) -> Value {
         let own = &self.template["ContainerSpec"];
         let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
@@ -120,7 +123,7 @@ impl Container {
 }
 
 impl Docker {
-    /// Lists the containers of these services that start or run.
+    /// Lists the starting and running containers of `services`. Services that no longer exist are skipped.
     pub(crate) async fn containers(&self, services: &[ServiceId]) -> Result<Vec<Container>, DockerError> {
         let read = |ids: Vec<ServiceId>| async move {
             let query = filters(&[("desired-state", &["running"]), ("service", &strs(&ids))]);
@@ -128,7 +131,8 @@ impl Docker {
             Ok::<Vec<_>, DockerError>(entries(&tasks).iter().filter_map(Container::read).collect())
         };
         match read(services.to_vec()).await {
-            // The engine fails for all if one is missing.
+            // The engine fails the whole request if one service is missing, so retry with the services that still
+            // exist.
             Err(fault) if fault.is_not_found() => {
                 let left: Vec<ServiceId> =
                     self.services(Some(services)).await?.into_iter().map(|service| service.id).collect();
@@ -143,7 +147,8 @@ impl Docker {
         Ok(self.exec_with(container, command, &[]).await?.1)
     }
 
-    /// The same with further variables; also returns the id of the exec.
+    /// Runs a command in a container with additional environment variables. Returns the id of the exec and the
+    /// command's output.
     pub(super) async fn exec_with(
         &self,
         container: &Container,
@@ -172,7 +177,8 @@ impl Docker {
         Ok(text(&made["Id"]))
     }
 
-    /// Runs a job to its end, and returns its output.
+    /// Runs a job next to a container, and removes the job afterwards. Returns the job's output, or the reason why its
+    /// task did not complete.
     pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
         let (docker, beside, name) = (self.clone(), beside.clone(), job.name.clone());
         self.removing_job(name, COMMAND_TIMEOUT, async move { docker.follow_job(&beside, &job).await }).await

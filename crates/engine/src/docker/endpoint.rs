@@ -1,4 +1,7 @@
-//! The choice of the engine by flags, environment and contexts, with the rules of the `docker` command.
+//! Selects the engine to connect to from flags, environment variables and Docker contexts, by the same rules as the
+//! Docker CLI.
+//!
+//! Start at [`EndpointInputs::endpoint`].
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,7 +16,7 @@ use super::tls::CertificatePaths;
 use crate::http::{Connector, MemoryOpener, SshHost, SshTarget};
 use crate::text_files::{FileKind, read_text};
 
-/// The address used when neither flags, environment nor context name one.
+/// The address to use when no flag, environment variable or context specifies one.
 const DEFAULT: &str = "unix:///var/run/docker.sock";
 
 /// The flags, environment variables and paths that select an engine.
@@ -23,9 +26,9 @@ pub struct EndpointInputs {
     pub context_flag: Option<String>,
     pub docker_host: Option<String>,
     pub docker_context: Option<String>,
-    /// The value of `DOCKER_TLS_VERIFY`: anything but empty requests TLS.
+    /// The value of `DOCKER_TLS_VERIFY`. Any non-empty value turns on TLS.
     pub tls_verify: Option<String>,
-    /// The value of `DOCKER_TLS`: anything but empty requests TLS, without a check of the engine's certificate.
+    /// The value of `DOCKER_TLS`. Any non-empty value turns on TLS, without verifying the engine's certificate.
     pub tls: Option<String>,
     /// The value of `DOCKER_CUSTOM_HEADERS`: `name=value`, separated by commas.
     pub custom_headers: Option<String>,
@@ -36,12 +39,11 @@ pub struct EndpointInputs {
 }
 
 impl EndpointInputs {
-    /// Returns whether the operator named an endpoint; else it is Docker's current context.
+    /// True if a flag or an environment variable selects the engine. Otherwise Docker's current context is used.
     pub fn names_endpoint(&self) -> bool {
         [&self.host_flag, &self.context_flag, &self.docker_host, &self.docker_context].iter().any(|name| name.is_some())
     }
 
-    /// Combines the flags with this process's environment.
     pub fn from_env(host_flag: Option<String>, context_flag: Option<String>) -> Self {
         let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         let home = directories::BaseDirs::new().map(|dirs| dirs.home_dir().join(".docker"));
@@ -81,12 +83,12 @@ impl EndpointInputs {
         }
     }
 
-    /// Returns the headers for each request to an engine.
+    /// Returns the custom HTTP headers from `DOCKER_CUSTOM_HEADERS` or Docker's `config.json`.
     pub fn headers(&self) -> Result<http::HeaderMap, DockerError> {
         super::client_file::headers(self.config_dir.as_deref(), self.custom_headers.as_deref())
     }
 
-    /// Lists the contexts that `docker context create` made. The context `default` is none of them.
+    /// Lists the contexts that were created with `docker context create`, which excludes the built-in `default`.
     pub fn contexts(&self) -> ContextList {
         let mut list = ContextList::default();
         let Some(folder) = self.config_dir.as_ref().map(|folder| folder.join("contexts/meta")) else { return list };
@@ -118,13 +120,12 @@ pub enum EngineAddress {
     Tcp(String),
     /// TLS to `host:port`.
     Tls(String, CertificatePaths),
-    /// The engine of a host, through the user's `ssh`.
     Ssh(SshEngine),
     /// An engine in this process, reached by in-memory pipes.
     Memory(MemoryOpener<std::io::Error>),
 }
 
-/// An engine behind SSH. Clones share one login.
+/// An engine that is reached over SSH. Clones share one SSH connection.
 #[derive(Clone, Debug)]
 pub struct SshEngine(Arc<SshHost>);
 
@@ -145,16 +146,16 @@ impl EngineAddress {
         }
     }
 
-    /// Returns whether the engine is reached over SSH, where each connection is a channel of few.
+    /// True if the engine is reached over SSH, which allows only a few connections at a time.
     pub(crate) fn is_ssh(&self) -> bool {
         matches!(self, Self::Ssh(_))
     }
 
-    /// Logs in to an engine behind SSH before the first call, and lets `ssh` ask for a passphrase, a password or a new host's
-    /// key at this process's terminal, which waits. Does nothing for other engines.
+    /// Opens the SSH connection before the first call, and blocks while `ssh` prompts on the terminal for a passphrase,
+    /// a password or a new host key. Does nothing for other transports.
     ///
     /// # Errors
-    /// [`DockerError::Unreachable`] if the login failed; the terminal then shows what `ssh` said.
+    /// [`DockerError::Unreachable`] if the login fails. The terminal then shows the message from `ssh`.
     pub fn log_in_at_terminal(&self) -> Result<(), DockerError> {
         let Self::Ssh(engine) = self else { return Ok(()) };
         engine.0.log_in_at_terminal().map_err(|error| DockerError::Unreachable {
@@ -283,16 +284,17 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
     }
 }
 
-/// Docker's contexts, as far as they can be read.
+/// The Docker contexts on this machine, and the context files that could not be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ContextList {
-    /// The names of the contexts with an engine, sorted.
+    /// The sorted names of the contexts that have a Docker endpoint.
     pub names: Vec<String>,
-    /// The files that cannot be read, with the reason.
+    /// One `path: reason` message for each context file that could not be read.
     pub unreadable: Vec<String>,
 }
 
-/// Returns the name of a context; `None` if it has no Docker endpoint, or was just removed.
+/// Reads the name of a context from its `meta.json`. Returns `None` if the context has no Docker endpoint, or has just
+/// been removed.
 fn name_in(file: &Path) -> Result<Option<String>, String> {
     let text = match read_text(file, FileKind::Docker) {
         Ok(text) => text,

@@ -11,43 +11,43 @@ use pinnace_core::text::sanitize::clean;
 /// (<https://docs.docker.com/reference/api/engine/version-history/>).
 pub(super) const OLDEST_API: &str = "1.41";
 
-/// A failed call. Its text says what failed and about what; [`DockerError::hint`] says what to do next.
+/// A failed call to Docker. The message describes what failed, and [`DockerError::hint`] advises what to do next.
 ///
-/// `what` is the attempted action. The texts that come from an answer or a connection are cleaned.
+/// In the variants, `what` is the attempted action, such as "reading the nodes". Text from a response or a connection
+/// is already sanitized.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DockerError {
-    /// The endpoint cannot be determined: flags, environment or context are wrong.
+    /// The flags, environment variables or Docker context do not select a usable engine.
     #[error("{why}")]
     Endpoint { why: String, hint: String },
-    /// The endpoint cannot be reached.
+    /// No connection to the engine could be opened.
     #[error("{what}: {address} cannot be reached: {why}")]
     Unreachable { what: String, address: String, kind: io::ErrorKind, why: String },
-    /// The connection ended during a call. A write may have been carried out.
+    /// The connection ended during a call. If the call was a write, it may have been applied.
     #[error("{what}: the connection to {address} broke: {why}")]
     Broken { what: String, address: String, why: String },
-    /// No complete answer arrived within the limit. A write may have been carried out, or may still be.
+    /// No complete response arrived in time. If the call was a write, it may have been applied, or may be applied
+    /// later.
     #[error("{what}: no answer within {} s", after.as_secs())]
     Timeout { what: String, after: Duration },
     /// The engine answered with an error status.
     #[error("{what}: {message}")]
     Http { what: String, status: u16, message: String },
-    /// The answer cannot be parsed.
     #[error("{what}: the response cannot be read: {why}")]
     BadAnswer { what: String, why: String },
-    /// Something else than a Docker Engine answers at the address.
     #[error("the server at {address} is not a Docker daemon")]
     NotAnEngine { address: String },
-    /// The engine is older than every engine whose answers pinnace understands.
+    /// The engine is older than Docker 20.10, the oldest version that pinnace supports.
     #[error("Docker at {address} is too old: its API version is {api}, and pinnace needs {OLDEST_API}")]
     TooOld {
         address: String,
-        /// The newest API version that the engine speaks.
+        /// The highest API version that the engine supports.
         api: String,
     },
-    /// An entry of the journal cannot be read.
+    /// A journal entry is stored, but its content cannot be understood.
     #[error("{what} cannot be read: {why}")]
     JournalEntry {
-        /// The entry, with the name of its config.
+        /// A description of the journal entry, including the name of its config.
         what: String,
         why: String,
     },
@@ -72,7 +72,8 @@ impl DockerError {
         Self::Timeout { what: what.to_owned(), after }
     }
 
-    /// Builds the fault of an error status: the engine's JSON `message`, else the body as plain text.
+    /// Builds the error for an HTTP error status. The message is the `message` field of a JSON body, or else the start
+    /// of a plain-text body.
     pub fn http(what: &str, status: u16, body: &[u8]) -> Self {
         #[derive(serde::Deserialize)]
         struct ErrorJson {
@@ -80,9 +81,10 @@ impl DockerError {
         }
         let message = match serde_json::from_slice::<ErrorJson>(body) {
             Ok(told) => clean(&without_values(&told.message)),
-            // Any other JSON may be a regular answer under an error status: it may hold specs, and so passwords.
+            // Other JSON could be a normal response with an error status. It may contain specs with passwords, so it is
+            // not shown.
             Err(_) if matches!(body.trim_ascii_start(), [b'{' | b'[', ..]) => String::new(),
-            // A proxy before the engine answers with a page for browsers.
+            // A proxy in front of the engine has returned an HTML page.
             Err(_) if body.trim_ascii_start().starts_with(b"<") => String::new(),
             Err(_) => clean(&String::from_utf8_lossy(&body[..body.len().min(400)])),
         };
@@ -93,7 +95,8 @@ impl DockerError {
         Self::Http { what: what.to_owned(), status, message }
     }
 
-    /// Names the call in the fault of a refused one: it has to be allowed in the filter that refused it.
+    /// Adds the method and path to the message of a 401 or 403 error, so that the operator knows which call to allow in
+    /// the proxy or plugin.
     #[must_use]
     pub(super) fn of_call(self, method: &http::Method, path: &str) -> Self {
         match self {
@@ -105,8 +108,8 @@ impl DockerError {
         }
     }
 
-    /// Returns whether something before the engine refused the call: a socket proxy or an authorization plugin. A
-    /// registry's refusal, which the engine passes on, names the access instead.
+    /// True if a socket proxy or an authorization plugin refused the call. A registry's refusal can have the same
+    /// status, but its message mentions access or authentication.
     pub(crate) fn is_filtered(&self) -> bool {
         let of_registry = ["denied", "unauthorized", "authentication"].iter().any(|word| self.says(word));
         self.status() == Some(403) && (!of_registry || self.says("denied by plugin"))
@@ -116,7 +119,7 @@ impl DockerError {
         Self::BadAnswer { what: what.to_owned(), why: clean(&why.to_string()) }
     }
 
-    /// Returns the HTTP status; `None` if the engine did not answer with one.
+    /// `None` if the call failed without an HTTP error response, for example with a timeout.
     pub fn status(&self) -> Option<u16> {
         match self {
             Self::Http { status, .. } => Some(*status),
@@ -124,7 +127,7 @@ impl DockerError {
         }
     }
 
-    /// Returns what is wrong with a certificate and the hint, if that is why the connection failed.
+    /// If the connection failed because of a TLS certificate, returns an explanation and a hint.
     fn certificate_problem(&self) -> Option<Problem> {
         let (Self::Unreachable { address, why, .. } | Self::Broken { address, why, .. }) = self else { return None };
         let &(_, statement, hint) = PROBLEMS.iter().find(|(text, ..)| why.contains(text))?;
@@ -135,12 +138,13 @@ impl DockerError {
         matches!(self, Self::Http { message, .. } if message.contains(text))
     }
 
-    /// Returns whether the engine refuses the API version of the call. It says so before it reads the call.
+    /// True if the engine rejected the request's API version. The engine checks the version first, so the request had
+    /// no effect.
     pub(super) fn is_unsupported_api(&self) -> bool {
         self.status() == Some(400) && self.says("client version") && (self.says("too old") || self.says("too new"))
     }
 
-    /// Returns whether the engine found fault with a request itself, which it often reports with status 500.
+    /// True if the engine rejected the request as invalid with status 500, which it often uses instead of a 4xx status.
     fn is_invalid(&self) -> bool {
         let phrases = [
             "not found",
@@ -154,7 +158,7 @@ impl DockerError {
         self.status() == Some(500) && phrases.iter().any(|phrase| self.says(phrase))
     }
 
-    /// Describes a refused write of a deploy.
+    /// Converts the error of a refused write during a deploy into a message and a hint.
     pub(crate) fn as_refusal(&self) -> Problem {
         let hint = if self.says("network") && self.says("not found") {
             "after `docker stack rm`, Docker keeps a network until its last task has stopped: wait, then deploy again"
@@ -164,12 +168,14 @@ impl DockerError {
         Problem::new(self.to_string(), hint)
     }
 
-    /// Returns whether another service has a port. The engine frees one a moment after the update that gives it up.
+    /// True if another service already publishes the port. The engine frees a port a moment after the update that
+    /// releases it.
     pub(crate) fn is_port_taken(&self) -> bool {
         self.says("is already in use by service")
     }
 
-    /// Returns whether a write came too late: the version index had moved. The engine answers 500, not 409.
+    /// True if a write failed because the object's version index had changed. The engine reports this with status 500,
+    /// not 409.
     pub fn is_out_of_sequence(&self) -> bool {
         self.says("update out of sequence")
     }
@@ -182,7 +188,7 @@ impl DockerError {
         self.status() == Some(409)
     }
 
-    /// Returns whether the engine is a worker of a swarm, which can neither show nor change the swarm.
+    /// True if the node is a swarm worker, which can neither read nor change the swarm's state.
     pub fn is_not_manager(&self) -> bool {
         self.says("This node is not a swarm manager") && !self.is_not_in_swarm()
     }
@@ -195,23 +201,27 @@ impl DockerError {
         self.says("Swarm is encrypted and needs to be unlocked")
     }
 
-    /// Returns whether the managers have no leader: they lack a majority, or are electing one.
+    /// True if the managers have no leader, because they have lost quorum or an election is running.
     pub(crate) fn is_no_leader(&self) -> bool {
         self.says("does not have a leader") || self.lost_leader_now() || self.says("no elected primary cluster manager")
     }
 
-    /// Returns whether the leader stepped down while it worked on the call.
+    /// True if the leader stepped down while it was handling the call.
     fn lost_leader_now(&self) -> bool {
         self.says("node lost leader status")
     }
 
-    /// Returns whether the write was refused: it was not carried out and never will be, and a retry is of no use.
+    /// True if the write was refused for good: it was not applied, it never will be, and retrying is pointless.
     ///
-    /// Refusals are client errors (4xx), invalid requests, an unimplemented call (501), and a call that was not sent because writes
-    /// are disabled. After any other failure the write may have been carried out, or still be: a timeout, a broken
-    /// connection or an unreachable engine (an earlier attempt may be on its way), 408 and 429, any other 5xx, and a
-    /// lost leader under any status. A moved version index is not a refusal either, as our own earlier write may
-    /// have moved it. After these, read the object again: only its state then counts.
+    /// That covers client errors (4xx), invalid requests, unimplemented calls (501), and writes in read-only mode.
+    ///
+    /// After any other failure, the write may have been applied or may be applied later, so read the object again and
+    /// trust only its state. These failures are:
+    ///
+    /// - a timeout, a broken connection, or an unreachable engine (an earlier attempt may still be in flight)
+    /// - status 408, 429, or any other 5xx
+    /// - a lost leader, with any status
+    /// - a changed version index, because pinnace's own earlier write may have changed it
     pub fn is_final(&self) -> bool {
         if self.is_no_leader() || self.is_out_of_sequence() {
             return false;
@@ -220,7 +230,8 @@ impl DockerError {
             || matches!(self, Self::ReadOnly { .. } | Self::Http { status: 400..=407 | 409..=428 | 430..=499 | 501, .. })
     }
 
-    /// Describes the problem: known states of an engine in our words, anything else as the fault's text.
+    /// Describes the problem for the operator. Known conditions, such as a locked swarm, get pinnace's own wording.
+    /// Other errors keep their message.
     pub fn why(&self) -> String {
         if let Some(problem) = self.certificate_problem() {
             return problem.why;
@@ -240,7 +251,7 @@ impl DockerError {
         } else if let Self::Unreachable { address, kind, why, .. } = self {
             return unreachable_statement(*kind, address, why);
         } else if let Self::Broken { address, why, .. } = self {
-            // Which call it hit is chance.
+            // Omit `what`, because it is only chance which call was running.
             return format!("the connection to {address} broke: {why}");
         } else {
             return self.to_string();
@@ -248,7 +259,6 @@ impl DockerError {
         why.to_owned()
     }
 
-    /// Returns the advice for the operator, as one sentence.
     pub fn hint(&self) -> String {
         let hint = match self {
             Self::Endpoint { hint, .. } => hint,
@@ -310,14 +320,14 @@ impl DockerError {
     }
 }
 
-// Certificates that engine or client refuse: the problem in few words, and the advice.
+// Explanations and hints for certificates that the engine or the client refuses.
 
 const RENEW: &str = "renew the certificate on the Docker host, or correct this machine's clock if it is wrong";
 const REPLACE: &str = "provide a client certificate that the Docker daemon trusts: \
     cert.pem and key.pem in DOCKER_CERT_PATH or the context";
 
-/// What rustls says of a failed handshake, the more special first. Engines before 23.0 answer every client certificate that they
-/// refuse, and a missing one, by `BadCertificate`.
+/// Maps the text of a rustls handshake error to an explanation and a hint, with the more specific texts first. Before
+/// Docker 23.0, every refused or missing client certificate gives `BadCertificate`.
 const PROBLEMS: [(&str, &str, &str); 8] = [
     ("peer certificate: certificate expired", "the daemon's certificate has expired", RENEW),
     ("peer certificate: certificate not valid yet", "the daemon's certificate is not valid yet", RENEW),
@@ -341,9 +351,9 @@ const PROBLEMS: [(&str, &str, &str); 8] = [
     ("fatal alert: BadCertificate", "the client certificate is missing, or the daemon refuses it", REPLACE),
 ];
 
-// Engines that cannot be reached: the cause in few words, and the advice.
+// Explanations and hints for engines that cannot be reached.
 
-/// Returns the advice for a failed login or a failed `docker system dial-stdio`; `None` for other failures.
+/// Returns a hint for a failed SSH login or a failed `docker system dial-stdio`, and `None` for other failures.
 pub(super) fn ssh_hint(why: &str, address: &str) -> Option<String> {
     let host = address.strip_prefix("ssh://")?;
     let login = host.split('/').next().unwrap_or_default();
@@ -380,9 +390,9 @@ fn remote_socket_hint(why: &str, machine: &str) -> Option<String> {
     }
 }
 
-/// Says in few words why an engine cannot be reached.
+/// Describes briefly why an engine cannot be reached, for example `nothing is listening at tcp://host:2375`.
 pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &str) -> String {
-    // What follows is not of the operating system, such as that no other manager answers.
+    // pinnace added the text after the semicolon, for example that no other manager responds. Keep that text.
     let (why, rest) = why.split_once(';').unwrap_or((why, ""));
     let statement = match kind {
         io::ErrorKind::NotFound => format!("{address} does not exist"),
@@ -393,7 +403,7 @@ pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &st
     if rest.is_empty() { statement } else { format!("{statement};{rest}") }
 }
 
-/// Returns the advice for an engine that cannot be reached.
+/// Returns a hint for a failed connection, depending on whether the socket is missing, forbidden or not listening.
 pub(super) fn unreachable_hint(kind: io::ErrorKind, address: &str) -> String {
     match kind {
         io::ErrorKind::NotFound => {
@@ -411,7 +421,7 @@ pub(super) fn unreachable_hint(kind: io::ErrorKind, address: &str) -> String {
     }
 }
 
-/// Returns the name of the group that owns a socket; `None` if this machine's files do not tell.
+/// Returns the name of the group that owns a Unix socket, or `None` if the group cannot be found in `/etc/group`.
 fn owning_group(address: &str) -> Option<String> {
     use std::os::unix::fs::MetadataExt as _;
     let group = std::fs::metadata(address.strip_prefix("unix://")?).ok()?.gid().to_string();
@@ -424,7 +434,8 @@ fn owning_group(address: &str) -> Option<String> {
     known.lines().find_map(of_line)
 }
 
-/// Cuts the quotation out of the errors in which Docker or the engine repeat a value of the user's.
+/// Replaces the quoted text with "(a value)" in those Docker errors that may repeat a secret, such as errors about
+/// environment variables or YAML.
 pub(super) fn without_values(message: &str) -> String {
     const QUOTING: [&str; 9] = [
         "expanding env",
@@ -443,7 +454,7 @@ pub(super) fn without_values(message: &str) -> String {
     let Some((from, to)) = rest.find(['"', '\'', '`']).zip(rest.rfind(['"', '\'', '`'])) else {
         return message.to_owned();
     };
-    // These quote a message, or a sign that the parser expected.
+    // Here the quotes enclose a message, or a character that the parser expected, and not a value.
     if rest[from..].starts_with("\"required variable") || to - from <= 2 {
         return message.to_owned();
     }
@@ -455,7 +466,7 @@ mod tests {
     use super::*;
     use crate::docker::DockerError;
 
-    /// The messages in the engine's own wording (20.10.24).
+    /// The messages are copied from Docker 20.10.24.
     #[test]
     fn what_the_engine_means() {
         let fault =

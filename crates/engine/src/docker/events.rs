@@ -14,7 +14,7 @@ use super::http_client::{LongRequest, LongTurn};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::SwarmTime;
 
-/// The maximum length of a line, in bytes; a longer line is an error.
+/// The maximum length of one event's JSON line, in bytes. A longer line is an error.
 const MOST: usize = 1 << 20;
 
 /// An event of a service, a node or a config. Tasks send no events.
@@ -25,9 +25,10 @@ pub struct Event {
     /// The action: `create`, `update` or `remove`.
     pub action: String,
     pub id: String,
-    /// The name of the object; empty where the engine does not send one.
+    /// The name of the service, node or config; empty if the engine does not send one.
     pub name: String,
-    /// The changes that the engine reports: `image.new`, `updatestate.new`, `state.new`, …
+    /// The event's attributes, which describe what changed. Examples are `image.new`, `updatestate.new` and
+    /// `state.new`.
     pub attributes: BTreeMap<String, String>,
     /// The time in nanoseconds since the Unix epoch, by the engine's clock.
     pub time_nano: i64,
@@ -76,13 +77,13 @@ pub(super) fn read(line: &[u8]) -> Option<Event> {
 }
 
 impl EventStream {
-    /// Returns the next event; `None` at the end of the stream. Unreadable lines are skipped.
+    /// Returns the next event, or `None` at the end of the stream. Unreadable lines are skipped.
     ///
-    /// Safe to cancel: data already received is kept.
+    /// This method is cancel-safe: data that was already received is kept.
     ///
     /// # Errors
-    /// A fault if the connection breaks. Neither a broken nor an ended stream yields anything more: open a new one,
-    /// and list the objects again.
+    /// Fails if the connection breaks. A broken or finished stream yields no more events, so open a new stream and list
+    /// the objects again.
     pub async fn next(&mut self) -> Option<Result<Event, DockerError>> {
         loop {
             while let Some(end) = self.left.iter().position(|byte| *byte == b'\n') {
@@ -111,10 +112,11 @@ impl EventStream {
 }
 
 impl Docker {
-    /// Learns the leader's clock from an event that has just arrived, and that the managers accept writes.
+    /// Learns from an event that has just arrived. The event proves that the managers accept writes, and its timestamp
+    /// reveals the leader's clock.
     pub(crate) fn hear(&self, event: &Event) {
         self.forget_failed_write();
-        // The manager that answers dates removals by its own clock (moby, `daemon/events.go`).
+        // The connected manager timestamps removals with its own clock, not the leader's (moby, `daemon/events.go`).
         if event.action != "remove" && event.time_nano > 0 {
             self.hear_leader(SwarmTime::from_millis(event.time_nano / 1_000_000));
         }
@@ -122,8 +124,8 @@ impl Docker {
 
     /// Opens the event stream for services, nodes and configs.
     ///
-    /// With `since`, in seconds of the engine's clock, the stream begins with the stored events from that time on;
-    /// the engine keeps 256 events of all types together.
+    /// If `since` is given, in Unix seconds by the engine's clock, the stream first replays the stored events from that
+    /// time on. The engine stores 256 events in total, across all types.
     pub async fn events(&self, since: Option<i64>) -> Result<EventStream, DockerError> {
         let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node", "config"])]);
         let since = since.map(|since| format!("&since={since}")).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! An in-process engine that answers from captures; tests reach it over [`EngineAddress::Memory`].
+//! An in-process engine for unit tests, and the responses captured from real engines. Clients connect through
+//! [`EngineAddress::Memory`].
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -25,17 +26,17 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/captures")
 }
 
-/// Returns a captured answer of a real engine.
+/// Reads a real engine's response from the file `name` in `tests/captures`.
 pub(crate) fn capture(name: &str) -> String {
     String::from_utf8(capture_bytes(name)).unwrap()
 }
 
-/// Returns a captured answer as bytes, for captures that are not text.
+/// Reads a binary response, such as a log stream, from the file `name` in `tests/captures`.
 pub(crate) fn capture_bytes(name: &str) -> Vec<u8> {
     std::fs::read(folder().join(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// Returns every service spec of every capture, byte for byte, with the name of its file.
+/// Returns every service spec in the captured responses, as pairs of file name and exact JSON text.
 pub(crate) fn specs() -> Vec<(String, String)> {
     fn walk(raw: &RawValue, file: &str, found: &mut Vec<(String, String)>) {
         if let Ok(map) = serde_json::from_str::<BTreeMap<String, &RawValue>>(raw.get()) {
@@ -64,25 +65,22 @@ pub(crate) fn specs() -> Vec<(String, String)> {
     found
 }
 
-/// One call that the test server received.
 #[derive(Clone, Debug)]
 pub(crate) struct Call {
     pub(crate) method: Method,
-    /// The path with the query, decoded.
+    /// The request path and query, percent-decoded.
     pub(crate) path: String,
     pub(crate) headers: HeaderMap,
     pub(crate) body: String,
 }
 
-/// An answer of the test server.
 pub(crate) enum Reply {
-    /// A status with a body.
     Told(u16, Vec<u8>),
-    /// An open event stream.
+    /// Keep the response open as an event stream.
     Events,
-    /// No answer at all.
+    /// Never respond, so that the call times out.
     Never,
-    /// A broken connection.
+    /// Close the connection without responding.
     Hangup,
 }
 
@@ -104,12 +102,12 @@ struct State {
     api: &'static str,
 }
 
-/// The test server. Clones are the same engine.
+/// An in-process engine with scripted responses. Clones share their state.
 #[derive(Clone)]
 pub(crate) struct FakeEngine(Arc<Mutex<State>>);
 
 impl FakeEngine {
-    /// Creates an engine that answers with `answers`; `/_ping` and `/events` are handled here.
+    /// Creates an engine that responds by calling `answers`. `/_ping` and `/events` are built in.
     pub(crate) fn new(answers: impl FnMut(&Call) -> Reply + Send + 'static) -> Self {
         Self(Arc::new(Mutex::new(State {
             answers: Box::new(answers),
@@ -139,7 +137,6 @@ impl FakeEngine {
         Ok(near)
     }
 
-    /// Serves one connection until it ends.
     pub(crate) async fn serve(self, io: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) {
         let service = hyper::service::service_fn(move |request| {
             let own = self.clone();
@@ -185,13 +182,13 @@ impl FakeEngine {
         Ok(Response::new(body))
     }
 
-    /// Takes the calls received so far, as `METHOD PATH`, without `/v1.41`.
+    /// Returns and clears the calls received so far, each as `METHOD PATH` without the `/v1.41` prefix.
     pub(crate) fn calls(&self) -> Vec<String> {
         let calls = std::mem::take(&mut self.0.lock().unwrap().calls);
         calls.iter().map(|call| format!("{} {}", call.method, call.path.trim_start_matches("/v1.41"))).collect()
     }
 
-    /// Takes the calls received so far, with headers and bodies.
+    /// Returns and clears the calls received so far, including their headers and bodies.
     pub(crate) fn whole_calls(&self) -> Vec<Call> {
         std::mem::take(&mut self.0.lock().unwrap().calls)
     }
@@ -215,12 +212,12 @@ impl FakeEngine {
         state.connections.drain(..).for_each(|connection| connection.abort());
     }
 
-    /// Becomes an engine of another API version, as after an upgrade.
+    /// Changes the API version that the engine reports, as an upgrade would.
     pub(crate) fn become_api(&self, api: &'static str) {
         self.0.lock().unwrap().api = api;
     }
 
-    /// Accepts connections again.
+    /// Accepts connections again after [`FakeEngine::down`].
     pub(crate) fn up(&self) {
         self.0.lock().unwrap().down = None;
     }

@@ -1,4 +1,8 @@
-//! The values of proposals and of endangered tasks, which only the memory of one client has.
+//! Values that may be secret, and are therefore kept only in the client's memory.
+//!
+//! These are the specs, registry credentials and site addresses of proposals, and the templates of *endangered* tasks.
+//! A task is endangered if it has the engine's copy of an earlier revision, and a crash loop is about to push the task
+//! out of the task history.
 
 use std::collections::BTreeMap;
 
@@ -11,27 +15,31 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::ENDANGERED_KEPT;
 
-/// The most specs that are kept of one service, in a console that proposes again and again.
+/// The maximum number of specs kept for one service. A long-running console can make any number of proposals.
 const KEPT: usize = 32;
 
-/// Proposals are by name.
+/// The values that a plan's steps need, but that the plan must not contain. Proposed values are keyed by the name of
+/// their service or resource.
 #[derive(Default)]
 pub(super) struct HeldSpecs {
     services: BTreeMap<String, Vec<Value>>,
     pub logins: BTreeMap<String, Redacted>,
     pub sites: Vec<NamedSites>,
     pub resources: BTreeMap<(Resource, String), Value>,
-    /// The templates as JSON, each with the time when the engine listed it last.
+    /// The JSON templates of tasks that a crash loop may push out of the task history, each with the time when the
+    /// engine last listed the task.
     endangered: BTreeMap<(ServiceId, Box<str>), Time>,
 }
 
 impl HeldSpecs {
-    /// Returns the proposed specs of a service and those that they would replace, the newest last.
+    /// Returns the specs that were proposed for a service, and the specs that they would replace. The newest proposal
+    /// is last.
     pub fn specs(&self, service: &str) -> Vec<Value> {
         self.services.get(service).cloned().unwrap_or_default()
     }
 
-    /// Keeps the templates of endangered tasks, for longer than plans offer them.
+    /// Remembers task templates that a crash loop may push out of the task history. They are kept twice as long as
+    /// plans offer them for a rollback.
     pub(super) fn rescue<'a>(&mut self, templates: impl Iterator<Item = (&'a ServiceId, &'a str)>, now: Time) {
         self.endangered.retain(|_, listed| now.since(*listed) < ENDANGERED_KEPT * 2);
         self.endangered.extend(templates.map(|(service, text)| ((service.clone(), text.into()), now)));

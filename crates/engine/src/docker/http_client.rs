@@ -1,6 +1,7 @@
-//! The pooled HTTP client for engines: calls with limits on time and size, and streams.
+//! The pooled HTTP client for engines. It supports streams, and calls with limits on time and size.
 //!
-//! Over SSH, requests that take long take turns: a login has few channels, and streams would leave none to the calls.
+//! An SSH connection has only a few channels, and streams could use them all. Over SSH, each kind of request therefore
+//! has a limited number of permits, called *turns*.
 
 use std::io;
 use std::sync::Arc;
@@ -18,28 +19,28 @@ use super::error::DockerError;
 use crate::http::{Connector, HttpResponse, PooledClient, deepest, find, pool, send};
 use pinnace_core::text::sanitize::clean;
 
-/// The time for which an idle connection is kept.
 const IDLE: Duration = Duration::from_secs(60);
-/// How often a request is sent again that was never sent.
+/// How many times a request is retried if the connection closed before the request was sent.
 const UNSENT: usize = 3;
-/// The calls at the same time over SSH, where each connection is one of four channels.
+/// The maximum number of concurrent ordinary calls over SSH, where each connection uses one of four channels.
 const SSH_CALLS: usize = 2;
-/// The streams without an end at the same time over SSH: the events, and the log of one service.
+/// The maximum number of concurrent endless streams over SSH: one for events, and one for a service's log.
 const SSH_FOLLOWING: usize = 2;
-/// The other requests at the same time over SSH that may take many seconds. With those without an end, they leave one channel.
+/// The maximum number of concurrent slow requests over SSH. Together with the endless streams, they leave one channel
+/// free for ordinary calls.
 const SSH_SLOW: usize = 1;
 
-/// The time limit of one call, and the size limit of its answer.
+/// The time limit of one call, and the size limit of its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EngineCallLimits {
-    /// The time from the first byte sent to the last byte received.
+    /// The time allowed from the first byte sent to the last byte received.
     pub time: Duration,
-    /// The maximum size of the answer, in bytes.
     pub bytes: usize,
 }
 
 impl EngineCallLimits {
-    /// Returns a limit of this many seconds, and of 64 MB for the answer: 10,000 tasks are 14 MB.
+    /// Creates limits with a timeout of `seconds` and a response size of 64 MB. For comparison, a list of 10,000 tasks
+    /// is 14 MB.
     pub const fn seconds(seconds: u64) -> Self {
         Self { time: Duration::from_secs(seconds), bytes: 64 << 20 }
     }
@@ -48,15 +49,15 @@ impl EngineCallLimits {
 #[derive(Clone, Debug)]
 pub struct HttpClient {
     client: PooledClient,
-    /// The name of the other side in faults; `None` means the request's own authority.
+    /// The server's address for error messages. `None` uses the host and port of each request.
     address: Option<String>,
-    /// The requests that may be on their way at the same time; `None` for any number.
+    /// Limits the number of concurrent requests over SSH. `None` means no limit.
     turns: Option<Arc<RequestTurns>>,
-    /// Headers for each request that does not have them itself.
+    /// Default headers, added to every request that does not set them itself.
     headers: http::HeaderMap,
 }
 
-/// The requests of each kind that may still be sent.
+/// The permits for concurrent requests over SSH, with one semaphore for each kind of request.
 #[derive(Debug)]
 struct RequestTurns {
     calls: Semaphore,
@@ -64,22 +65,21 @@ struct RequestTurns {
     slow: Arc<Semaphore>,
 }
 
-/// A request that may hold its connection for many seconds. Without a turn, many of them would leave no channel of an SSH login
-/// to the calls.
+/// A request that may hold its connection for many seconds. Such requests need a permit, so that they cannot use up all
+/// SSH channels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LongRequest {
-    /// A stream without an end.
+    /// A stream that never ends by itself, such as events or a followed log.
     Following,
-    /// A request that ends without other requests.
+    /// A request that is slow but ends by itself, without waiting for other requests.
     Slow,
 }
 
-/// The turn of a long request, held until its answer is read; `None` where any number may be sent.
+/// The permit for a long request. Hold it until the response has been read. `None` if the connection has no limit.
 pub(crate) type LongTurn = Option<OwnedSemaphorePermit>;
 
 impl HttpClient {
-    /// Creates a client over a connector. `address` names the other side in faults, where it is always the same
-    /// host.
+    /// Creates a client. If all requests go to one server, pass its `address` for use in error messages.
     pub fn new(connector: Connector, address: Option<String>, headers: http::HeaderMap) -> Self {
         let turns = matches!(connector, Connector::Ssh(_)).then(|| {
             Arc::new(RequestTurns {
@@ -95,7 +95,7 @@ impl HttpClient {
         Self { client: pool(connect, IDLE), address, turns, headers }
     }
 
-    /// Waits until a long request may be sent.
+    /// Waits for a permit to send a long request. Returns at once unless the connection uses SSH.
     pub(super) async fn long_turn(&self, request: LongRequest) -> LongTurn {
         let turns = self.turns.as_ref()?;
         let kind = match request {
@@ -106,10 +106,10 @@ impl HttpClient {
         Arc::clone(kind).acquire_owned().await.ok()
     }
 
-    /// Sends a request and reads the whole answer; an error status is an answer too.
+    /// Sends a request, and reads the whole response. An HTTP error status is returned as a normal response.
     ///
     /// # Errors
-    /// A fault if the connection fails or breaks, or if the complete answer does not arrive within the limit.
+    /// Fails if the connection cannot be opened or breaks, or if the response exceeds `limit`.
     pub(crate) async fn call(
         &self,
         what: &str,
@@ -130,10 +130,10 @@ impl HttpClient {
         timeout(limit.time, whole).boxed().await.unwrap_or_else(|_| Err(DockerError::timeout(what, limit.time)))
     }
 
-    /// Sends a request and reads the head of the answer within `time`; the body is a stream without a limit.
+    /// Sends a request, and waits up to `time` for the response headers. The body is a stream without limits.
     ///
     /// # Errors
-    /// A fault if the connection fails or breaks, or if the head does not arrive in time.
+    /// Fails if the connection cannot be opened or breaks, or if the headers do not arrive in time.
     pub async fn open(
         &self,
         what: &str,
@@ -147,10 +147,10 @@ impl HttpClient {
         }
     }
 
-    /// Sends a request and waits for the head of the answer. The caller limits the time.
+    /// Sends a request, and waits for the response headers. The caller has to apply a timeout.
     ///
-    /// An engine may close a connection right after it was made: with TLS 1.3 it refuses a client's certificate only then. If that
-    /// is noticed before the request is sent, the reason is lost, so it is sent again.
+    /// An engine may close a connection right after the handshake: with TLS 1.3, that is how it refuses a client
+    /// certificate. If the close is noticed before the request is sent, the reason is lost, so the request is retried.
     pub(super) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
@@ -173,10 +173,10 @@ impl HttpClient {
     }
 }
 
-/// Reads a body of up to `most` bytes.
+/// Reads a whole response body of up to `most` bytes.
 ///
 /// # Errors
-/// A fault if the connection breaks, or if the body is longer.
+/// Fails if the connection breaks, or if the body is longer.
 pub(crate) async fn read_body(
     what: &str,
     address: &str,
@@ -210,12 +210,12 @@ pub(super) fn failed(what: &str, address: &str, error: &hyper_util::client::lega
     DockerError::Broken { what, address, why }
 }
 
-/// Returns whether the connection ended before the request began: hyper calls it canceled then.
+/// True if the connection closed before the request was sent. hyper reports such a request as canceled.
 fn was_never_sent(error: &hyper_util::client::legacy::Error) -> bool {
     !error.is_connect() && find::<hyper::Error>(error).is_some_and(hyper::Error::is_canceled)
 }
 
-/// Returns the innermost cause of an error, cleaned.
+/// Returns the sanitized message of an error's root cause.
 fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
     clean(&deepest(error).to_string())
 }

@@ -1,8 +1,10 @@
-//! The jobs of pinnace: temporary services that run one task, once. No list shows them.
+//! Helper jobs: temporary services that pinnace creates to run a task once. pinnace hides them from its lists of
+//! services.
 //!
-//! They do not use Swarm's job modes. A manager that leads for the second time starts each such job twice and may go on repeating it
-//! (moby#53632), and any new leader retries one that failed. A replicated service with restart `none` keeps its ended task in the slot,
-//! through elections, drains and restarts of its node.
+//! Helper jobs do not use Swarm's job modes. A manager that becomes leader for the second time starts each such job
+//! twice, and may keep repeating it (moby#53632). Any new leader also retries a job that failed. In contrast, a
+//! replicated service with the restart condition `none` keeps its finished task through elections, drains and restarts
+//! of its node.
 
 use std::time::Duration;
 
@@ -17,23 +19,22 @@ use super::client::{encoded, filters};
 use super::{Docker, DockerError};
 
 const NAME_PREFIX: &str = "pinnace-";
-/// Why a job whose task is `shutdown` has no result. The engine gives no error for that.
+/// The message for a job whose task ended in the state `shutdown`. The engine reports no error in that case.
 pub(super) const EVICTED: &str = "the helper service was stopped, because its node was drained or went down";
-/// The label of a job; its value is the id of its change, and empty for a single question.
+/// The label that marks a helper job. Its value is the id of the job's change, or empty if the job does not belong to a
+/// change.
 const JOB: &str = "pinnace.job";
-/// The time that a command may take, with the start of its container.
+/// How long a command may take, including the start of its container.
 pub(super) const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(200);
-/// How often the removal of a job is tried.
 const REMOVALS: u32 = 5;
 
-/// Returns whether a service is a job of pinnace. Its mode does not matter: earlier versions used a job mode.
 pub(super) fn is_job(service: &Service) -> bool {
     service.name.starts_with(NAME_PREFIX) && service.label(JOB).is_some()
 }
 
-/// Returns whether a name is that of a job of pinnace: it starts with `pinnace-` and contains a UUID, with or without
-/// hyphens. Events have no labels, so every job must be named this way to stay out of the history.
+/// True if `name` is the name of a helper job: it starts with `pinnace-` and contains a UUID, with or without hyphens.
+/// Events have no labels, so every job must be named this way to stay out of the history.
 pub(super) fn is_job_name(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(NAME_PREFIX) else { return false };
     let hex_length = |part: &str| if part.bytes().all(|byte| byte.is_ascii_hexdigit()) { part.len() } else { 0 };
@@ -41,9 +42,8 @@ pub(super) fn is_job_name(name: &str) -> bool {
     lengths.contains(&32) || lengths.windows(5).any(|parts| parts == [8, 4, 4, 4, 12])
 }
 
-/// Returns whether a task's template, as JSON, is that of a job of pinnace.
 pub(super) fn is_job_template(template: &str) -> bool {
-    // Hardly any template has to be parsed for this.
+    // A text search rules out almost all templates without parsing them.
     if !template.contains(JOB) {
         return false;
     }
@@ -52,7 +52,7 @@ pub(super) fn is_job_template(template: &str) -> bool {
 }
 
 impl Docker {
-    /// Creates the job that runs a task template once, and returns its id.
+    /// Creates a helper service that runs `template` once, and returns the service's id.
     pub(super) async fn create_job(
         &self,
         name: &str,
@@ -87,7 +87,8 @@ impl Docker {
         Ok(made["ID"].as_str().unwrap_or_default().into())
     }
 
-    /// Does the work of a job, and removes the job whatever happens, also if the caller stops waiting.
+    /// Runs `work` with a timeout, and then removes the job `name`. The job is removed even if `work` fails or the
+    /// caller stops waiting.
     pub(super) async fn removing_job<T: Send + 'static>(
         &self,
         name: String,
@@ -105,7 +106,7 @@ impl Docker {
         running.await.map_err(|error| DockerError::bad("running a helper service", error))?
     }
 
-    /// Waits for the end of a job's task, and returns the task.
+    /// Polls until the job's task has ended, and returns the task's JSON. The caller has to apply a timeout.
     pub(super) async fn end_of_job(&self, job: &ServiceId) -> Result<Value, DockerError> {
         let path = format!("/tasks?{}", filters(&[("service", &[job.as_str()])]));
         loop {
@@ -120,7 +121,7 @@ impl Docker {
         }
     }
 
-    /// Lists the jobs of pinnace: their names, each with the id of its change.
+    /// Lists pinnace's helper jobs, as pairs of service name and change id.
     pub async fn jobs(&self) -> Result<Vec<(String, String)>, DockerError> {
         let all: Value =
             self.get("listing the helper services", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
@@ -136,7 +137,7 @@ impl Docker {
             .collect())
     }
 
-    /// Removes a job; succeeds if it does not exist.
+    /// Removes a helper job, and retries after temporary errors. Succeeds if the job does not exist.
     pub async fn remove_job(&self, name: &str) -> Result<(), DockerError> {
         let (path, mut left) = (format!("/services/{}", encoded(name)), REMOVALS);
         loop {

@@ -1,11 +1,13 @@
-//! The tolerant conversion of the engine's JSON into the core's types.
+//! Converts the engine's JSON into the types of `pinnace_core`, and tolerates unexpected values.
 //!
-//! Nodes, services and the engine's info are read member by member from generic JSON: a value that is absent, null
-//! or of another type is treated as missing. Tasks are numerous, so they have a typed model
-//! (`task_decoder.rs`).
+//! Nodes, services and system information are read field by field from generic JSON. A value that is absent, null or of
+//! the wrong type counts as missing. Start at `node` or `ServiceJson::service`.
 //!
-//! Displayed texts (names, labels, messages, errors) are cleaned here. Ids and image texts are kept exactly, as they
-//! are compared and sent back: clean an image text before it is shown.
+//! Text that is displayed (names, labels, messages and errors) is sanitized here. Ids and image references are kept
+//! exactly, because they are compared and sent back. Pass an image reference through `clean` before displaying it.
+//!
+//! In the submodules, `task_decoder` has a typed model for tasks, because there are so many. `placement_inputs` reads
+//! what the scheduler compares, and `command_signs` infers from a command which program a service runs.
 
 mod command_signs;
 mod placement_inputs;
@@ -37,12 +39,13 @@ pub(super) use task_decoder::{TaskDecoder, TaskEntry};
 
 use super::{spec_fields, spec_parts};
 
-/// Returns the value at a path of members, such as `/Spec/Name`; `None` if a member is absent. Unlike a JSON pointer it knows no
-/// indexes and no escapes, which takes a tenth of the time.
+/// Returns the value at a path such as `/Spec/Name`, or `None` if a field is absent. Unlike a JSON pointer, the path
+/// has no indexes or escapes, which makes the lookup ten times faster.
 pub(super) fn member<'a>(mut value: &'a Value, path: &str) -> Option<&'a Value> {
     let mut rest = path.as_bytes();
     while let [b'/', after @ ..] = rest {
-        // Objects have few members, and most differ in their length or first letter: that is faster than splitting the path.
+        // Objects have few keys, and most differ in length or first letter. Comparing the keys is therefore faster than
+        // splitting the path.
         let is_next = |key: &[u8]| {
             matches!(after.get(key.len()), None | Some(b'/')) && key.first() == after.first() && after.starts_with(key)
         };
@@ -52,12 +55,12 @@ pub(super) fn member<'a>(mut value: &'a Value, path: &str) -> Option<&'a Value> 
     Some(value)
 }
 
-/// Returns the exact text at a path; empty if there is none.
+/// Returns the string at `path` without sanitizing it, or an empty string if there is none.
 fn exact(value: &Value, path: &str) -> String {
     member(value, path).and_then(Value::as_str).unwrap_or_default().to_owned()
 }
 
-/// Returns the cleaned text at a path; empty if there is none.
+/// Returns the sanitized string at `path`, or an empty string if there is none.
 pub(super) fn text(value: &Value, path: &str) -> String {
     member(value, path).and_then(Value::as_str).map(clean).unwrap_or_default()
 }
@@ -70,7 +73,6 @@ fn time(value: &Value, path: &str, offset: ClockOffset) -> Option<Time> {
     offset.read(member(value, path)?.as_str()?)
 }
 
-/// Reads a duration in nanoseconds at a path.
 fn nanos(value: &Value, path: &str) -> Option<Duration> {
     number(value, path).map(Duration::from_nanos)
 }
@@ -83,7 +85,7 @@ fn list<'a>(value: &'a Value, path: &str) -> &'a [Value] {
     member(value, path).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
-/// Reads the labels at a path, cleaned.
+/// Reads the map of labels at `path`, and sanitizes its keys and values.
 fn labels(value: &Value, path: &str) -> BTreeMap<String, String> {
     let pairs = member(value, path).and_then(Value::as_object).into_iter().flatten();
     pairs.filter_map(|(key, value)| Some((clean(key), clean(value.as_str()?)))).collect()
@@ -94,7 +96,6 @@ fn word<T: From<String>>(value: &Value, path: &str, default: &str) -> T {
     T::from(if text.is_empty() { default.to_owned() } else { text })
 }
 
-/// Reads a node; `None` if it has no id.
 pub(super) fn node(raw: &RawValue, offset: ClockOffset) -> Option<Node> {
     let value: Value = serde_json::from_str(raw.get()).ok()?;
     let id = exact(&value, "/ID");
@@ -129,7 +130,7 @@ pub(super) fn node(raw: &RawValue, offset: ClockOffset) -> Option<Node> {
     })
 }
 
-/// The outer fields of a service; its specs remain raw text.
+/// The top-level fields of a service. The current and previous specs stay unparsed.
 #[derive(Deserialize)]
 pub(super) struct ServiceJson<'a> {
     #[serde(borrow, rename = "Spec")]
@@ -155,7 +156,7 @@ pub(super) struct ServiceJson<'a> {
 }
 
 impl ServiceJson<'_> {
-    /// Converts to the core's service; `None` without a name or a readable spec.
+    /// Decodes the service, or returns `None` if it has no name or its spec is unreadable.
     pub(super) fn service(&self, offset: ClockOffset) -> Option<Service> {
         let mut spec: Value = serde_json::from_str(self.spec.get()).ok()?;
         let mut previous: Option<Value> =
@@ -164,7 +165,7 @@ impl ServiceJson<'_> {
         let previous_differs =
             previous.as_ref().map(|previous| spec_fields::differences(&spec, previous)).unwrap_or_default();
         let editable_fields = spec_fields::editable_fields(&spec);
-        // From here on the spec has no places any more.
+        // Hashing removes the editable fields from `spec`, so they have to be read first.
         let hashes = spec_fields::spec_hashes(&mut spec);
         let published = ports(&spec);
         let rules = placement(&spec, &published);
@@ -222,12 +223,12 @@ impl ServiceJson<'_> {
     }
 }
 
-/// Reads a service; `None` if it is unreadable.
 pub(super) fn service(raw: &RawValue, offset: ClockOffset) -> Option<Service> {
     serde_json::from_str::<ServiceJson<'_>>(raw.get()).ok()?.service(offset)
 }
 
-/// Cuts a spec and the previous one into their parts; `None` if they cannot differ in any.
+/// Splits the current and the previous spec into parts for comparison. Returns `None` if their templates, ports and
+/// labels are the same.
 fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifference]) -> Option<Box<ComparedSpecs>> {
     let runtime = previous.pointer("/TaskTemplate/Runtime").cloned();
     spec_fields::strip(previous.get_mut("TaskTemplate")?);
@@ -243,7 +244,8 @@ fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifferenc
     })
 }
 
-/// Cuts a spec into its parts; the editable fields are stripped from it.
+/// Splits a spec into the parts that are compared between revisions. As a side effect, the editable fields are removed
+/// from `spec`.
 pub(super) fn content(spec: &mut Value) -> SpecContent {
     let text = spec_fields::template_hash(spec.get_mut("TaskTemplate").unwrap_or(&mut Value::Null));
     let mut rules = placement(spec, &ports(spec));
@@ -270,7 +272,7 @@ fn mode(spec: &Value) -> ServiceMode {
     let Some((word, inner)) = spec.get("Mode").and_then(Value::as_object).and_then(|mode| mode.iter().next()) else {
         return unknown();
     };
-    // The engine takes a count that is left out as 1. One of another type is not known.
+    // The engine treats a missing count as 1. A count of the wrong type makes the mode unknown.
     let count = |key: &str| match inner.get(key) {
         None | Some(Value::Null) => Some(None),
         Some(value) => value.as_u64().map(Some),
@@ -297,7 +299,7 @@ pub(super) fn policy(spec: &Value) -> UpdatePolicy {
     let Some(config) = spec.get("UpdateConfig").filter(|config| config.is_object()) else {
         return UpdatePolicy { rollback, ..UpdatePolicy::default() };
     };
-    // Both policies have these members, with the same defaults.
+    // Update and rollback policies share these fields and their defaults.
     let RollbackPolicy { parallelism, delay, on_failure, monitor, start_first } = rollback_policy(config);
     let max_failure_ratio = config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0);
     UpdatePolicy { parallelism, delay, on_failure, monitor, rollback, max_failure_ratio, start_first, explicit: true }
@@ -350,9 +352,10 @@ fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
     })
 }
 
-// The conversion of the names in a service spec. Values of environment variables are cut off here.
+// The functions below read the names in a service spec. They drop the values of environment variables.
 
-/// Returns the ports with the numbers that Docker chose; `None` if the spec has them all, or none is chosen yet.
+/// Returns the ports including the numbers that Docker assigned. Returns `None` if the spec sets every published port
+/// itself, or if Docker has not assigned the numbers yet.
 fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[PublishedPort]>> {
     if ports.iter().all(|port| port.published.is_some()) {
         return None;
@@ -361,13 +364,14 @@ fn assigned_ports(ports: &[PublishedPort], endpoint: &str) -> Option<Box<[Publis
     (assigned.len() == ports.len()).then(|| assigned.into())
 }
 
-/// Reads the names in a service spec.
+/// Collects the names that a spec defines or refers to, such as aliases, networks, mounts and secrets. The values of
+/// environment variables are not kept.
 fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNames {
     let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
     let container = |part: &str| list(container, part).iter();
     let variables = || container("/Env").filter_map(Value::as_str);
     let command = || container("/Command").chain(container("/Args")).filter_map(Value::as_str);
-    // Older specs have their networks beside the task template.
+    // Older specs list their networks outside the task template.
     let networks = match list(spec, "/TaskTemplate/Networks") {
         [] => list(spec, "/Networks"),
         networks => networks,
@@ -380,9 +384,9 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
     let own_names = ["/Name", "/TaskTemplate/ContainerSpec/Hostname"].into_iter().filter_map(|path| member(spec, path));
     let aliases =
         own_names.chain(networks.iter().flat_map(|network| list(network, "/Aliases"))).filter_map(Value::as_str);
-    // The only texts with a slash are its virtual addresses: `"10.0.1.7/24"`.
+    // The only strings with a slash in the endpoint's JSON are the virtual IPs, such as `"10.0.1.7/24"`.
     let addresses = endpoint.split('"').filter_map(|text| Some(text.split_once('/')?.0));
-    // A first word alone is the program, which is often called like a service.
+    // Skip a plain first word. It is the program, which often has the same name as a service.
     let arguments = command().enumerate();
     let arguments = arguments.filter(|(at, word)| *at > 0 || word.contains([':', '=', ' '])).map(|(_, word)| word);
     SpecNames {
@@ -404,7 +408,7 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
     }
 }
 
-/// Reads a reference to a secret or a config; `key` begins the names of its members.
+/// Reads a reference to a secret or config. `key` is the prefix of its JSON fields, such as `Secret` for `SecretID`.
 fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     // The defaults are those of `docker service update`.
     let option = |name: &str, value: String, default: &str| {
@@ -421,7 +425,8 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     SecretReference { kind, id, name, options: options.concat() }
 }
 
-/// Reads where a mount is. `texts` are the variables and arguments of its spec.
+/// Reads the target and kind of a mount. `texts` are the spec's environment variables and arguments, which are searched
+/// for the target path.
 fn mount_point<'a>(mount: &Value, texts: impl Iterator<Item = &'a str>) -> MountPoint {
     let kind = match text(mount, "/Type").as_str() {
         _ if flag(mount, "/ReadOnly") => MountKind::ReadOnly,
@@ -451,7 +456,7 @@ mod tests {
     use crate::docker::fake_engine::{FakeEngine, Reply, capture};
     use crate::docker::{configs, events, json_decoder, read};
 
-    /// Returns the JSON pointers of all members and elements of a value.
+    /// Returns the JSON pointers to the fields and array elements inside a value.
     fn pointers(value: &Value) -> Vec<String> {
         fn walk(value: &Value, at: &str, found: &mut Vec<String>) {
             let inner: Vec<(String, &Value)> = match value {
@@ -459,7 +464,7 @@ mod tests {
                     .iter()
                     .map(|(key, value)| (format!("{at}/{}", key.replace('~', "~0").replace('/', "~1")), value))
                     .collect(),
-                // Elements are alike.
+                // The elements of an array have the same shape, so the first one is enough.
                 Value::Array(items) => items.first().map(|item| (format!("{at}/0"), item)).into_iter().collect(),
                 _ => Vec::new(),
             };
@@ -473,7 +478,7 @@ mod tests {
         found
     }
 
-    /// Calls `check` with each mutation of a value, and returns their number.
+    /// Calls `check` with each mutation of a value, and returns the number of mutations.
     fn mutate(value: &Value, mut check: impl FnMut(&str, &Value)) -> usize {
         let wrong = [
             json!(null),
@@ -505,7 +510,8 @@ mod tests {
         count
     }
 
-    /// Mutates one entry of a captured list; the other one must be read as before, and the mutated one be read or counted.
+    /// Mutates one entry of a captured list. The other entry must decode as before, and the mutated entry must either
+    /// decode or be counted as unreadable.
     fn list<T: PartialEq + std::fmt::Debug>(file: &str, decode: impl Fn(&RawValue) -> Option<T>) {
         let entries: Vec<Value> = match serde_json::from_str(&capture(file)).unwrap() {
             Value::Array(entries) => entries,
@@ -538,7 +544,7 @@ mod tests {
         "Spec": {"Name": "pinnace.s.x.1", "Labels": {"pinnace.v": "1"}, "Data": "e30="}});
         mutate(&config, |what, mutated| {
             let read = configs::config(&RawValue::from_string(mutated.to_string()).unwrap(), ClockOffset::default());
-            // The audit of the journal names whatever has an id and a name.
+            // The journal audit must be able to name every config that has an id and a name.
             let has = |pointer: &str| mutated.pointer(pointer).is_some_and(Value::is_string);
             assert_eq!(read.is_some(), has("/ID") && has("/Spec/Name"), "{what}");
         });
@@ -556,7 +562,7 @@ mod tests {
         }
     }
 
-    /// The answers that `bollard` reads, over a connection.
+    /// Covers the responses that `bollard` decodes, so this test needs a connection.
     #[tokio::test(start_paused = true)]
     async fn versions_and_distributions_do_not_panic() {
         let body: Arc<Mutex<String>> = Arc::default();

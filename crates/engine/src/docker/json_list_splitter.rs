@@ -1,12 +1,12 @@
-//! The entries of a JSON list, split off as it arrives: a list can be longer than what is worth holding in memory.
+//! Splits a JSON list into entries while it arrives, so that a long list never has to be held in memory.
 
-/// The largest entry that is passed on, in bytes; the engine takes configs of 1 MB, which are a third longer in base64.
+/// The maximum size of one entry, in bytes. The engine accepts configs of 1 MB, and base64 makes them a third longer.
 const MOST: usize = 4 << 20;
 
-/// A reader of a JSON list of objects.
+/// An incremental parser that finds where each object in a JSON list starts and ends.
 #[derive(Debug, Default)]
 pub(super) struct JsonListSplitter {
-    /// The number of open brackets; 1 between two entries.
+    /// The number of open brackets and braces. Between two entries, the depth is 1.
     depth: usize,
     in_string: bool,
     is_escaped: bool,
@@ -14,7 +14,8 @@ pub(super) struct JsonListSplitter {
 }
 
 impl JsonListSplitter {
-    /// Takes the next part of the list, and passes on each entry that is complete; an oversized one is cut, and so no JSON.
+    /// Consumes the next chunk of the list, and calls `pass_on` with each complete entry. An oversized entry is
+    /// truncated, so it is not valid JSON.
     pub(super) fn take(&mut self, part: &[u8], mut pass_on: impl FnMut(&[u8])) {
         for byte in part {
             if self.depth > 1 && self.entry.len() < MOST {
@@ -45,7 +46,7 @@ impl JsonListSplitter {
         }
     }
 
-    /// Returns whether the list has ended; `null` is an empty list.
+    /// True if the input so far has no unclosed bracket or string. `null` counts as a complete, empty list.
     pub(super) fn is_complete(&self) -> bool {
         self.depth == 0 && !self.in_string
     }

@@ -1,4 +1,5 @@
-//! Gives local builds the tags that keep them, and removes the old ones.
+//! Tags locally built images under `pinnace-kept`, so that they stay available for a rollback, and removes the old
+//! tags.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,13 +19,14 @@ use super::client::{Docker, encoded, filters};
 #[derive(Clone, Debug)]
 pub struct KeptBuild {
     pub service: String,
-    /// With its repository.
+    /// The full image name, such as `pinnace-kept:web-0123456789ab`.
     pub tag: String,
     pub id: String,
 }
 
 impl Docker {
-    /// Returns whether this engine has the image.
+    /// Tags a local image under `pinnace-kept`, so that it stays available for a rollback. Returns false if the
+    /// connected node does not have the image.
     pub(crate) async fn keep_build(&self, service: &str, image: &str) -> Result<bool, DockerError> {
         let Some(local) = self.local_image(image).await? else { return Ok(false) };
         let id = &local.build.digest;
@@ -32,13 +34,13 @@ impl Docker {
         self.write("tagging an image", Method::POST, &path, Bytes::new(), &[]).await.map(|_| true)
     }
 
-    /// Returns whether it is known that a service can run only on this engine.
+    /// True if the service can run only on the connected node. False if that cannot be determined.
     pub(crate) async fn is_only_node_of(&self, service: &str) -> bool {
         let read = tokio::try_join!(self.info(), self.nodes(), self.service(service));
         read.is_ok_and(|(info, nodes, service)| is_bound_to(&info.engine.node, &service, nodes.iter()))
     }
 
-    /// Lists the builds that this engine keeps.
+    /// Lists the `pinnace-kept` tags on the connected node.
     pub async fn kept_builds(&self) -> Result<Vec<KeptBuild>, DockerError> {
         let path = format!("/images/json?{}", filters(&[("reference", &[KEPT_REPOSITORY])]));
         let images: Vec<Value> = self.get("reading the images", &path).await?;
@@ -54,7 +56,8 @@ impl Docker {
         Ok(kept)
     }
 
-    /// Removes the old tags of the services of a change that has worked. An image goes with its last tag, unless a container has it.
+    /// After a successful change, removes the old `pinnace-kept` tags of its services, unless a spec or release still
+    /// uses the image. Docker deletes an image with its last tag, unless a container uses the image.
     pub(crate) async fn prune_kept_builds(&self, plan: &Plan) -> Result<(), DockerError> {
         let steps: Vec<_> =
             plan.active().map(|(_, step)| step).filter(|step| step.keeps_build || step.removes_service()).collect();

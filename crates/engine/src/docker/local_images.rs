@@ -1,4 +1,5 @@
-//! The images of the connected engine. The swarm has only the text of a spec; the engine of a node knows the build.
+//! Inspects the images on the connected node. The swarm stores only an image's name, and only a node's engine knows
+//! which build that name refers to.
 
 use pinnace_core::history::rebuilt::is_bound_to;
 use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin, RunningBuild};
@@ -16,7 +17,7 @@ use super::client::{Docker, filters};
 use crate::image_config::run_settings;
 
 const TASK: &str = "com.docker.swarm.task.id";
-/// The most images of a repository that are looked at, the newest first.
+/// The maximum number of images that are inspected for one repository. The newest images are chosen.
 const MOST: usize = 200;
 
 impl Docker {
@@ -27,7 +28,7 @@ impl Docker {
         }
     }
 
-    /// Returns the image that this engine has under a name.
+    /// Inspects an image on the connected node. Returns `None` if the node has no such image.
     pub(crate) async fn local_image(&self, reference: &str) -> Result<Option<LocalImage>, DockerError> {
         let Some(image) = self.image_json(reference).await? else { return Ok(None) };
         let id = image["Id"]
@@ -40,17 +41,18 @@ impl Docker {
         Ok(Some(LocalImage { origin: origin(&image), build, contents: contents(&image), config }))
     }
 
-    /// Returns whether this node may have built or tagged an image itself. Unlike elsewhere, that includes a build that was pushed.
+    /// Determines whether the connected node may have built or tagged an image itself. Unlike `local_image`, this
+    /// counts a build as local even after it was pushed.
     pub async fn own_origin(&self, id: &str) -> Result<LocalOrigin, DockerError> {
         let Some(image) = self.image_json(id).await? else { return Ok(LocalOrigin::Unknown) };
         let tagged = image["Metadata"]["LastTagTime"].as_str().and_then(Time::parse);
-        // In the classic store, a pull leaves this time at zero.
+        // In Docker's classic image store, a pull leaves `LastTagTime` at zero.
         let was_tagged = image["Descriptor"].is_null() && tagged.is_some_and(|time| time > Time(0));
         let was_built = image["Identity"]["Build"].as_array().is_some_and(|builds| !builds.is_empty());
         Ok(if was_tagged || was_built { LocalOrigin::Built } else { origin(&image) })
     }
 
-    /// Lists the tags under which this engine has built images for a repository, the newest last.
+    /// Lists the tags of `repository` whose images may have been built on the connected node, with the newest last.
     pub(crate) async fn built_tags(&self, repository: &str) -> Result<Vec<String>, DockerError> {
         let Ok(wanted) = ImageRef::parse(repository) else { return Ok(Vec::new()) };
         let query = filters(&[("reference", &[repository])]);
@@ -58,7 +60,7 @@ impl Docker {
         images.sort_by_key(|image| image["Created"].as_i64());
         let mut tags = Vec::new();
         for image in &images[images.len().saturating_sub(MOST)..] {
-            // The list does not say where an image came from.
+            // The list does not show where an image came from, so inspect each image.
             if self
                 .local_image(image["Id"].as_str().unwrap_or_default())
                 .await?
@@ -72,7 +74,8 @@ impl Docker {
         Ok(tags)
     }
 
-    /// Returns the image of a task's container.
+    /// Identifies the image that a task's container was created from. The result is empty if the container is not on
+    /// the connected node.
     pub(crate) async fn build_of(&self, task: &str) -> Result<RunningBuild, DockerError> {
         let query = filters(&[("label", &[format!("{TASK}={task}").as_str()])]);
         let all: Vec<Value> = self.get("reading the containers", &format!("/containers/json?all=1&{query}")).await?;
@@ -80,7 +83,8 @@ impl Docker {
             return Ok(RunningBuild::default());
         };
         let Some(id) = digest(&container["ImageID"]) else { return Ok(RunningBuild::default()) };
-        // containerd's store deletes an image whose tag is built again. Only the container still names its manifest.
+        // The containerd image store deletes an image when its tag is rebuilt. After that, only the container records
+        // the manifest's digest.
         let image = self.image_json(id.as_str()).await?.unwrap_or_default();
         let mut contents = contents(&image);
         contents.extend(digest(&container["ImageManifestDescriptor"]["digest"]));
@@ -88,20 +92,22 @@ impl Docker {
         Ok(RunningBuild { id: Some(id), names, contents })
     }
 
-    /// Returns what this engine has built under a name, or may have, if it is the only node for a service.
+    /// Returns the image `name` if it may have been built on the connected node, and `service` can run only on that
+    /// node.
     pub(super) async fn built_for(
         &self,
         service: &Service,
         name: &ImageRef,
     ) -> Result<Option<LocalImage>, DockerError> {
-        // A proxy may refuse the call, and the image then counts as any other.
+        // A proxy may refuse the call. The image is then treated as an ordinary registry image.
         let local = self.local_image(&name.text).await.ok().flatten();
         let Some(local) = local.filter(|local| local.origin != LocalOrigin::Registry) else { return Ok(None) };
         let (info, nodes) = tokio::try_join!(self.info(), self.nodes())?;
         Ok(is_bound_to(&info.engine.node, service, nodes.iter()).then_some(local))
     }
 
-    /// Compares that with what a service runs by this name.
+    /// Compares the local image `name` with the build that the service runs. Returns `None` unless the image has been
+    /// rebuilt since.
     pub(super) async fn rebuilt(
         &self,
         service: &Service,
@@ -117,7 +123,8 @@ impl Docker {
             return Ok(Some(rebuilt));
         }
 
-        // A task that started again has taken the new build by its tag. The way back leads to the one that was deployed.
+        // A restarted task picks up the new build through its tag. A rollback needs the build that was deployed, so
+        // look at the first task.
         let started = tasks.iter().filter(|task| service.is_revision_of(task) && task.container.is_some());
         let Some(first) = started.min_by_key(|task| task.created).filter(|task| task.state.is_over()) else {
             return Ok(None);
@@ -134,7 +141,8 @@ fn digest(text: &Value) -> Option<Digest> {
     Digest::parse(text.as_str()?)
 }
 
-/// Returns a hash of an image's layers and configuration, and the digests of its manifests, which engines list since API 1.48.
+/// Returns digests that identify an image's content: a hash of its layers and configuration, and the digests of its
+/// manifests (listed since API 1.48).
 fn contents(image: &Value) -> Vec<Digest> {
     let manifests = image["Manifests"].as_array().into_iter().flatten().filter(|manifest| manifest["Kind"] == "image");
     let mut all: Vec<Digest> = manifests.filter_map(|manifest| digest(&manifest["ID"])).collect();
@@ -145,8 +153,11 @@ fn contents(image: &Value) -> Vec<Digest> {
     all
 }
 
-/// The classic store gives a digest only to what was pulled or pushed. containerd's gives one to every image, and has builds and pulls
-/// on record since API 1.53. Before that, a parent or the annotations of an exporter show some of the images that were not pulled.
+/// Infers from an image's inspect JSON whether the image was built locally or came from a registry.
+///
+/// The classic image store gives a digest only to images that were pulled or pushed. The containerd store gives every
+/// image a digest, but records builds and pulls since API 1.53. On older engines, a parent image or an exporter's
+/// annotations reveal some of the local builds.
 fn origin(image: &Value) -> LocalOrigin {
     let has = |list: &Value| list.as_array().is_some_and(|list| !list.is_empty());
     if image["Descriptor"].is_null() {

@@ -1,13 +1,18 @@
-//! The logs of services and tasks.
+//! Reads the logs of services and tasks.
 //!
-//! bollard is not used here: it cannot request details, which name the task and the node of a line. And it takes a frame of
-//! type 3 for an error of the call, though the engine only says by it that the logs of one node are unavailable (observed on 26.1).
+//! Start at [`Docker::logs`], which returns a [`LogStream`].
 //!
-//! An engine stores a long line in pieces of 16 KiB, and sends each with a time and details in front. Only the last piece ends
-//! with a line break. The drivers `json-file` and `local` give all pieces the time of the first, and journald gives each its own.
-//! In the log of a terminal, which has no frames, only those headers separate the pieces (observed on 28.5).
+//! bollard is not used here, for two reasons. It cannot request the details that name a line's task and node. It also
+//! treats a frame of type 3 as a failure of the whole call, although that frame only means that one node's logs are
+//! unavailable (observed on Docker 26.1).
 //!
-//! A node stamps its lines, and applies `since`, by its own clock. This module converts both to this machine's clock.
+//! An engine stores a long line in *pieces* of 16 KiB, and sends each piece with a header of timestamp and details.
+//! Only the last piece ends with a line break. The drivers `json-file` and `local` give all pieces the first piece's
+//! timestamp, while journald gives each piece its own. The log of a container with a TTY has no frames, so only the
+//! headers separate the pieces (observed on Docker 28.5).
+//!
+//! A node timestamps its lines, and applies `since`, by its own clock. This module converts between that clock and this
+//! machine's.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -26,34 +31,33 @@ use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
-/// The most bytes that are held while the end of a piece is awaited.
+/// The maximum number of bytes to buffer while waiting for the end of a log line or frame.
 const MOST: usize = 1 << 20;
-/// The length at which an engine cuts a line, in bytes.
+/// The engine splits long log lines into pieces of this many bytes.
 const PIECE: usize = 16 << 10;
-/// The length of the time in front of a piece: RFC 3339 with nine decimals.
+/// The length of the timestamp in front of each log line: RFC 3339 with nine decimals.
 const TIME: usize = 30;
-/// The detail that names the task.
+/// The prefix of the task id in a log line's details.
 const TASK: &str = "com.docker.swarm.task.id=";
-/// The silence after which a piece in the log of a terminal counts as complete.
+/// In a TTY log, a full-size piece without a line break counts as complete after this much silence.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The longest wait for the newest lines of a log, against which the nodes' clocks are checked.
+/// How long to wait for a log's newest lines, whose timestamps are used to check the nodes' clocks.
 const CLOCK_CHECK: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogTarget<'a> {
     /// All tasks of a service, by service id; the lines of different tasks are not in order.
     Service(&'a str),
-    /// One task, by id.
     Task(&'a str),
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogRange {
-    /// The most existing lines of each task, the newest ones; `None` for all.
+    /// How many of each task's newest existing lines to return. `None` returns all lines.
     pub tail: Option<u32>,
-    /// The time of the first line, by this machine's clock; `None` for the beginning.
+    /// Return only lines from this time on, by this machine's clock. `None` starts at the beginning.
     pub since: Option<Time>,
-    /// Set to wait for new lines.
+    /// True to keep the stream open and wait for new lines.
     pub follow: bool,
 }
 
@@ -61,19 +65,20 @@ pub struct LogRange {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogPiece {
     pub source: LogOrigin,
-    /// The time by this machine's clock; `None` where the line has none.
+    /// The line's timestamp, converted to this machine's clock. `None` if the line has no timestamp.
     pub at: Option<Time>,
-    /// The time as its node stamped it.
+    /// The line's original timestamp, by its node's clock.
     pub stamp: Option<SwarmTime>,
-    /// The task's id, where the engine states it.
+    /// The id of the task that wrote the line. `None` if the engine sent no details.
     pub task: Option<String>,
-    /// The node's id, where the engine states it.
+    /// `None` if the engine sent no details with the line.
     pub node: Option<NodeId>,
     /// The text as received, without the line break. It may end inside a character or an escape sequence.
     pub text: Bytes,
-    /// Set if the line goes on in another piece.
+    /// True if the line continues in the next piece.
     pub is_partial: bool,
-    /// The hash of the stream, the task, the time to the nanosecond and the text. Two pieces of a line may have the same one.
+    /// A hash of the output stream, the task, the exact timestamp and the text. Two pieces of one line can have the
+    /// same hash.
     pub hash: u64,
 }
 
@@ -85,27 +90,29 @@ pub struct LogStream {
     ready: VecDeque<LogPiece>,
     over: bool,
     docker: Docker,
-    /// Set if the nodes were asked for earlier lines than are wanted, because their clocks differ.
+    /// Lines before this time are dropped. Set when the request asked for earlier lines to allow for the nodes' clock
+    /// differences.
     skips_before: Option<Time>,
     turn: LongTurn,
 }
 
 impl Docker {
-    /// Waits until a log may be opened. Whoever limits the time of a log waits first, without a limit.
+    /// Waits for a permit to open a log, which only takes time over SSH. A caller with a timeout should start the
+    /// timeout after this wait.
     pub(crate) async fn log_turn(&self, range: LogRange) -> LongTurn {
         self.http().long_turn(if range.follow { LongRequest::Following } else { LongRequest::Slow }).await
     }
 
-    /// Opens a log, once it may be opened.
+    /// Opens the log of a service or task. Over SSH, this first waits for a free channel.
     pub async fn logs(&self, of: LogTarget<'_>, range: LogRange) -> Result<LogStream, DockerError> {
         let turn = self.log_turn(range).await;
         self.logs_in_turn(turn, of, range).await
     }
 
-    /// Opens a log in its turn.
+    /// Opens a log with a permit from [`Self::log_turn`].
     ///
-    /// A node that does not answer delays only the end of the stream, by 20 s or for ever: the lines of the others come at
-    /// once, and go on coming (measured on 28.5).
+    /// An unresponsive node delays only the end of the stream, by 20 s or forever. The lines from other nodes arrive at
+    /// once, and keep arriving (measured on Docker 28.5).
     pub(crate) async fn logs_in_turn(
         &self,
         turn: LongTurn,
@@ -147,7 +154,7 @@ impl Docker {
 }
 
 impl LogStream {
-    /// Closes the stream, and keeps its turn for another one.
+    /// Closes the stream, and returns its permit so that another log can be opened without waiting.
     fn into_turn(self) -> LongTurn {
         self.turn
     }
@@ -161,10 +168,10 @@ impl LogStream {
         }
     }
 
-    /// Returns the next piece; `None` at the end. Safe to cancel.
+    /// Returns the next piece of the log, or `None` at the end. This method is cancel-safe.
     ///
     /// # Errors
-    /// A fault if the connection breaks; the stream then yields nothing more.
+    /// Fails if the connection breaks. The stream then yields nothing more.
     pub async fn next(&mut self) -> Option<Result<LogPiece, DockerError>> {
         loop {
             if let Some(piece) = self.ready.pop_front() {
@@ -202,7 +209,7 @@ impl LogStream {
     }
 
     fn take(&mut self, last: bool) {
-        // The log of a terminal has no frames. A frame begins with its type and three zero bytes.
+        // A TTY log has no frames. A frame starts with its type and three zero bytes.
         if self.framed.is_none() && (self.left.len() >= 4 || last) {
             self.framed = Some(self.left.len() >= 4 && self.left[0] <= 3 && self.left[1..4] == [0, 0, 0]);
         }
@@ -245,7 +252,7 @@ impl LogStream {
     }
 }
 
-/// Finds the end of the first piece in the log of a terminal: behind its line break, or where the next piece begins.
+/// Finds where the first piece of a TTY log ends: after its line break, or at the header of the next piece.
 fn piece_end(bytes: &[u8]) -> Option<usize> {
     let has_header = |at: usize| {
         let rest = &bytes[at..];
@@ -253,12 +260,13 @@ fn piece_end(bytes: &[u8]) -> Option<usize> {
             && parse_time(&rest[..TIME]).is_some()
             && first_word(&rest[TIME + 1..]).is_some_and(|(details, _)| parse_details(details).is_some())
     };
-    // No piece is shorter, so a program that prints the log of another one keeps its lines.
+    // Look for a header only after a full-size piece. A program that prints another program's log then keeps its lines
+    // intact.
     (0..bytes.len())
         .find_map(|at| if bytes[at] == b'\n' { Some(at + 1) } else { (at > PIECE && has_header(at)).then_some(at) })
 }
 
-/// Splits at the first blank.
+/// Splits at the first space into the word and the rest. Returns `None` if there is no space.
 fn first_word(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     bytes.iter().position(|byte| *byte == b' ').map(|at| (&bytes[..at], &bytes[at + 1..]))
 }

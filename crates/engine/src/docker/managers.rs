@@ -1,7 +1,7 @@
-//! The managers of one cluster: the one in use, and the choice of the next one when it does not answer.
+//! Fails over between the managers of one cluster.
 //!
-//! They are all behind one [`Docker`](super::Docker), so nothing that reads or executes a change has to know of them. A write
-//! is never sent twice, and a manager of another swarm is refused.
+//! All managers are behind one [`Docker`](super::Docker) client, so code that reads the swarm or executes a change does
+//! not need to know about them. A write is never sent twice, and a manager of another swarm is refused.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -18,10 +18,9 @@ use super::error::DockerError;
 use super::http_client::HttpClient;
 use crate::lock;
 
-/// The time that a manager has to answer before the next one is asked as well.
+/// How long to wait for a manager's response before also trying the next manager.
 const APART: Duration = Duration::from_secs(2);
 
-/// The connections to one manager.
 pub(super) struct Manager {
     pub(super) http: HttpClient,
     /// The scheme and authority of request URLs.
@@ -29,19 +28,19 @@ pub(super) struct Manager {
     pub(super) address: String,
 }
 
-/// The managers that were named for a cluster; at least one.
+/// The managers that are configured for a cluster. There is always at least one.
 pub(super) struct Managers {
     all: Vec<Manager>,
-    /// The index of the one in use.
+    /// The index in `all` of the manager that receives requests.
     current: AtomicUsize,
-    /// The id of their swarm, once it is known.
+    /// The id of the swarm that every manager must belong to, once it is known.
     pub(super) swarm: OnceLock<String>,
-    /// The ids of the other swarms that some of them were found in.
+    /// The ids of other swarms that configured managers turned out to belong to.
     pub(super) refused_swarms: Mutex<BTreeSet<String>>,
 }
 
 impl Managers {
-    /// Prepares the connections; nothing is sent yet.
+    /// Prepares a connection pool for each address, without connecting.
     pub(super) fn new(addresses: &[&EngineAddress], headers: &http::HeaderMap) -> Result<Self, DockerError> {
         let manager = |host: &&EngineAddress| {
             let (connector, base) = host.connector()?;
@@ -52,7 +51,6 @@ impl Managers {
         Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarms: Mutex::default() })
     }
 
-    /// Returns the index of the manager in use.
     pub(super) fn in_use(&self) -> usize {
         self.current.load(Ordering::Relaxed)
     }
@@ -61,7 +59,8 @@ impl Managers {
         &self.all[self.in_use()]
     }
 
-    /// Leaves a manager after a fault that another manager may not have; returns whether another one can be asked.
+    /// Switches from manager `used` to the next one if the error may be specific to that manager. Returns true if there
+    /// is another manager to try.
     pub(super) fn leave(&self, used: usize, fault: &DockerError) -> bool {
         let is_gone =
             matches!(fault, DockerError::Unreachable { .. } | DockerError::Broken { .. } | DockerError::Timeout { .. });
@@ -69,18 +68,19 @@ impl Managers {
             return false;
         }
         let next = (used + 1) % self.all.len();
-        // Calls at the same time fail together, and must not skip a manager.
+        // Concurrent calls fail together. Advance only once, so that no manager is skipped.
         let _ = self.current.compare_exchange(used, next, Ordering::Relaxed, Ordering::Relaxed);
         true
     }
 
-    /// Returns whether an engine that answers must be checked: several were named, or the swarm is known.
+    /// True if an engine's role and swarm id must be verified, because several managers are configured or the swarm's
+    /// id is already known.
     pub(super) fn need_check(&self) -> bool {
         self.all.len() > 1 || self.swarm.get().is_some()
     }
 
-    /// Asks the managers, the one in use first, and uses the first one with an answer. One that hangs delays the others by two
-    /// seconds.
+    /// Calls `ask` on each manager, starting with the current one, and selects the first manager that succeeds. A
+    /// manager that hangs delays the next attempt by two seconds.
     pub(super) async fn choose<'a, T, F>(&'a self, ask: impl Fn(&'a Manager) -> F) -> Result<T, DockerError>
     where
         F: Future<Output = Result<T, DockerError>>,
@@ -108,9 +108,9 @@ impl Managers {
                     self.current.store(at, Ordering::Relaxed);
                     return Ok(answer);
                 }
-                // The first manager's fault says most: it is the one that the operator named first.
+                // Prefer the error of the manager that was tried first, which is the operator's first choice.
                 Some((at, Err(why))) if at == first => fault = Some(why),
-                // What an engine answered says more of the others than that one of them does not answer.
+                // Among the other managers, an error response is more informative than a failed connection.
                 Some((_, Err(why))) if other.is_none() || !matches!(why, DockerError::Unreachable { .. }) => {
                     other = Some(why);
                 }
@@ -131,16 +131,16 @@ impl Managers {
         })
     }
 
-    /// Checks by the info of an engine that it is a manager of the right swarm.
+    /// Checks from an engine's `/info` response that the engine is a manager of the expected swarm.
     pub(super) fn check(&self, manager: &Manager, info: &Value) -> Result<(), DockerError> {
         let is_alone = self.all.len() == 1;
         if !is_alone && info.pointer("/Swarm/ControlAvailable") != Some(&Value::Bool(true)) {
-            // The words of the engine for any other call.
+            // Use the message that the engine itself returns for swarm calls.
             let message = "This node is not a swarm manager.".to_owned();
             return Err(DockerError::Http { what: format!("connecting to {}", manager.address), status: 503, message });
         }
         let swarm = clean(info.pointer("/Swarm/Cluster/ID").and_then(Value::as_str).unwrap_or_default());
-        // The next call says why the only engine knows no swarm.
+        // If the only engine reports no swarm, the next call fails with the engine's own explanation.
         if is_alone && swarm.is_empty() {
             return Ok(());
         }

@@ -1,5 +1,7 @@
-//! The commands in service labels, such as `pinnace.ready` and `pinnace.backup`. They may hold passwords, so they and
-//! their output stay in this module.
+//! Runs the commands that users put in service labels, such as `pinnace.ready` and `pinnace.backup`.
+//!
+//! A *member* is a service that forms a cluster with other services, such as one instance of a replicated database. The
+//! commands may contain passwords, so neither the commands nor their output leave this module.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,15 +20,16 @@ use super::http_client::EngineCallLimits;
 use super::jobs::{COMMAND_TIMEOUT, EVICTED};
 use super::{Container, Docker, DockerError, Job};
 
-/// The variable that has the address of the member.
+/// The environment variable that gives a label's command the IP address of the cluster member.
 const MEMBER: &str = "PINNACE_MEMBER";
-/// What a job takes from its member beside image, user and networks.
+/// The container settings that a helper job copies from the cluster member, in addition to image, user and networks.
 const COPIED: [&str; 7] = ["Env", "Secrets", "Configs", "Dir", "Groups", "Hosts", "DNSConfig"];
 
-/// The pause between two looks at a long command.
+/// How often to check whether a long-running command has finished.
 const LOOK: Duration = Duration::from_millis(500);
 
-/// Returns the words of a command. As in a Dockerfile, a JSON list needs no shell; the address is then filled in here.
+/// Converts a label's command into arguments. As in a Dockerfile, a JSON list runs without a shell, so
+/// `$PINNACE_MEMBER` is replaced with `address` here.
 fn words(command: &str, address: &str) -> Vec<String> {
     let fill = |word: String| word.replace(&format!("${{{MEMBER}}}"), address).replace(&format!("${MEMBER}"), address);
     match serde_json::from_str::<Vec<String>>(command) {
@@ -35,7 +38,7 @@ fn words(command: &str, address: &str) -> Vec<String> {
     }
 }
 
-/// Returns the address of a container in a network that it shares with the other members, if there is one.
+/// Returns the container's address in a network that `all` containers share, or else its first address.
 fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
     let is_shared = |(network, _): &&(String, String)| {
         all.iter().all(|other| other.addresses.iter().any(|(known, _)| known == network))
@@ -43,7 +46,8 @@ fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
     container.addresses.iter().find(is_shared).or(container.addresses.first()).map(|(_, address)| address.as_str())
 }
 
-/// Returns the task of a job that has a container's image, networks and settings.
+/// Builds the task template of a job on node `host` with the container's image, networks and settings, and one
+/// additional environment variable.
 fn job_beside(container: &Container, host: &NodeId, job: &Job, variable: &str) -> Value {
     let mut template = container.job_template(job, &[]);
     let own = &container.template["ContainerSpec"];
@@ -56,8 +60,10 @@ fn job_beside(container: &Container, host: &NodeId, job: &Job, variable: &str) -
 }
 
 impl Docker {
-    /// Runs the command in a label for some members at once. `None` if the label is gone, as after a rollback of the container's
-    /// labels. Each job is named like `job`, with a number.
+    /// Runs the command in `label` concurrently for each service in `asked`. Each helper job is named after `job`, with
+    /// a number appended.
+    ///
+    /// Returns `None` if the label no longer exists, for example after a rollback of the container labels.
     pub(crate) async fn ask_members(
         &self,
         (rule, label): (&LabelledMember, &str),
@@ -82,7 +88,7 @@ impl Docker {
             let address =
                 address(container, &containers).or(of_node.map(|node| node.address.as_str())).unwrap_or("127.0.0.1");
             let (command, variable) = (words(&command, address), format!("{MEMBER}={address}"));
-            // A node that is about to be drained takes no job; that of another member has the image too.
+            // A node that is about to be drained accepts no job. Another member's node has the image too.
             let mut hosts = [container].into_iter().chain(&containers).map(|container| &container.node);
             let answer = match hosts.find(|id| nodes.get(*id).is_some_and(Node::takes_tasks)) {
                 _ if is_here => self.exec_to_end(container, &command, variable).await,
@@ -97,7 +103,8 @@ impl Docker {
         Ok(Some(join_all(asked.iter().enumerate().map(ask)).await))
     }
 
-    /// Reads a label as it is written: the labels of a [`pinnace_core::swarm::Service`] have lost their line breaks.
+    /// Reads the exact text of a command label. The labels in [`pinnace_core::swarm::Service`] cannot be used, because
+    /// they have lost their line breaks.
     async fn member_command(&self, service: &ServiceId, label: &str) -> Result<Option<String>, DockerError> {
         let read: Value = self.get("reading a service", &format!("/services/{}", encoded(service))).await?;
         let spec = &read["Spec"];
@@ -124,7 +131,8 @@ impl Docker {
         Ok(ended["ExitCode"].as_i64().filter(|_| ended["Running"] != true).map(CommandAnswer::of_exit))
     }
 
-    /// Runs a service's backup command once: in a task if an engine with one can be reached, else in a job with a task's mounts.
+    /// Runs a service's backup command once. The command runs inside a task if the task's engine is reachable, and
+    /// otherwise in a helper job with the task's mounts.
     pub(crate) async fn back_up(&self, service: &ServiceId, job: Job, timeout: Duration) -> CommandAnswer {
         match tokio::time::timeout(timeout, Box::pin(self.run_backup(service, job, timeout))).await {
             Ok(answer) => answer.unwrap_or_else(|fault| CommandAnswer::NotAsked(fault.why())),
@@ -157,7 +165,7 @@ impl Docker {
         let job = Job { command, ..job };
         let mut template = job_beside(container, &container.node, &job, &variable);
         if let Some(mounts) = container.template["ContainerSpec"].get("Mounts") {
-            // Docker would fill the template in with the helper's own name, and mount a new, empty volume.
+            // Docker would expand the template with the helper's name, and mount a new, empty volume.
             if mounts.to_string().contains("{{") {
                 let why = "the service's mounts use a template, so the command must run in the task; set `node_host`";
                 return Ok(CommandAnswer::NotAsked(why.to_owned()));
@@ -167,7 +175,8 @@ impl Docker {
         self.job_to_end(template, job, timeout).await
     }
 
-    /// Runs a command that may take long, and may print a whole dump. Its output is discarded.
+    /// Runs a long command in a container, and polls for its exit code. The output is discarded, because it could be a
+    /// whole database dump.
     async fn exec_detached(
         &self,
         container: &Container,
@@ -197,7 +206,7 @@ impl Docker {
             _ if status["State"] == "complete" => CommandAnswer::Exit(0),
             _ if status["State"] == "shutdown" => CommandAnswer::NotAsked(EVICTED.to_owned()),
             Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
-            // The engine's words about a container that did not start quote the command.
+            // The engine's error for a container that did not start quotes the command, which may contain a password.
             _ if status["State"] == "failed" => {
                 CommandAnswer::NotAsked("the command's program cannot be started".to_owned())
             }

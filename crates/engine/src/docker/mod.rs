@@ -1,11 +1,29 @@
 //! The client for the Docker Engine API.
 //!
-//! One pooled client ([`http_client`]) over our own connector uses the engine's own API version ([`client`]). Lists
-//! are read into tolerant models ([`read`], [`json_decoder`]): a value or an entry that this version does not know never
-//! makes a list unreadable. Specs are edited in the engine's own text ([`spec_fields`], [`service_update`],
-//! [`node_update`]) and never leave this module.
+//! Start at [`Docker`] in `client.rs`. Most other files add methods to that type.
 //!
-//! `bollard` reads the version and `/distribution` over the same transport ([`bollard_calls`]).
+//! Three rules apply throughout:
+//!
+//! - Responses are decoded tolerantly. A value or an entry that pinnace does not understand never makes a whole list
+//!   unreadable.
+//! - A spec is edited in the JSON text that the engine sent, so that fields unknown to pinnace survive an update.
+//! - Specs can contain passwords, so they leave this module only in an encrypted release.
+//!
+//! The files, by subject:
+//!
+//! - Connecting: `endpoint` selects the engine, `managers` fails over between managers, and `http_client` pools the
+//!   connections. `bollard_calls` has the few requests that go through `bollard`, on the same transport.
+//! - Reading: `read`, `service_lists`, `events` and `logs` make the requests, and `json_decoder` converts the responses
+//!   into the types of `pinnace_core`.
+//! - Time: `clock_offset` and `node_clocks` estimate how far the swarm's clocks are from this machine's.
+//! - Updating: `service_update` and `node_update` post specs, which `splice` edits. `restore` builds the spec for a
+//!   rollback, and `rollback_pace` adds temporary update policies.
+//! - Comparing specs: `spec_fields`, `spec_parts`, `spec_changes` and `stored_form`.
+//! - Deploying: `proposed` works out what a stack file, a release or a hotfix would change, and `releases` stores the
+//!   specs that worked.
+//! - Running commands: `jobs` manages temporary helper services for `containers`, `member_commands` and `pull_job`.
+//! - Diagnosing: `task_postmortem`, `task_health`, `task_addresses` and `usage`.
+//! - Storage: `configs` reads and writes the swarm configs that hold the journal and the releases.
 
 mod amounts;
 mod bollard_calls;
@@ -251,7 +269,7 @@ mod tests {
         assert!(!denied.is_final() && denied.hint().contains("group that owns"), "{denied}");
     }
 
-    /// Refusals in the words of engines 26.1 (JSON), 28.5 and 29.0 (plain text).
+    /// The error messages are those of Docker 26.1 (JSON), 28.5 and 29.0 (plain text).
     #[tokio::test(start_paused = true)]
     async fn an_engine_that_refuses_the_version_is_asked_for_its_own() {
         for (api, refusal) in [
@@ -288,7 +306,8 @@ mod tests {
         assert_eq!(stubborn.calls(), ["GET /_ping", "GET /nodes", "GET /_ping"]);
     }
 
-    /// An engine that still accepts the version that it had before its upgrade drops newer members of a spec posted by it.
+    /// After an upgrade, an engine still accepts its old API version, but drops the newer fields of a spec that is
+    /// posted with that version.
     #[tokio::test(start_paused = true)]
     async fn a_service_is_posted_at_the_version_of_the_engine_that_was_read() {
         let server = FakeEngine::new(|call| match call.method.as_str() {
@@ -303,7 +322,7 @@ mod tests {
         assert!(server.calls().last().unwrap().starts_with("POST /v1.51/services/"));
     }
 
-    /// An older engine accepts a spec with members that it does not know, and drops them.
+    /// An older engine accepts a spec with unknown fields, and silently drops them.
     #[tokio::test(start_paused = true)]
     async fn a_spec_is_not_posted_to_an_older_engine_than_it_was_read_from() {
         let server = FakeEngine::new(|call| match call.method.as_str() {
@@ -321,7 +340,8 @@ mod tests {
         docker.post_as_read(&again).await.unwrap();
     }
 
-    /// bollard's requests carry the engine's own API version and credentials that it can read.
+    /// Requests through bollard use the engine's own API version, and send credentials in a form that the engine can
+    /// read.
     #[tokio::test(start_paused = true)]
     async fn what_bollard_asks() {
         let server = FakeEngine::new(|call| match call.path.as_str() {
@@ -428,7 +448,7 @@ mod tests {
         assert!(!tty.is_empty() && tty.iter().all(|line| line.source == LogOrigin::Out), "{tty:?}");
     }
 
-    /// Reads the answers of a swarm of a thousand services, and prints the time it takes.
+    /// Decodes the responses of a swarm with a thousand services, and prints how long that takes.
     #[tokio::test(start_paused = true)]
     async fn a_large_swarm() {
         let task: Value = serde_json::from_str::<Vec<Value>>(&capture("24-tasks-example.json")).unwrap().remove(0);

@@ -1,11 +1,14 @@
-//! How far each node's clock is from the leader's.
+//! Estimates how far each node's clock is ahead of the leader's. That difference is called the node's *lead*.
 //!
-//! A node stamps the states of its tasks and their log lines with its own clock, and Docker corrects neither. The API does not expose a
-//! node's time, so the difference is estimated from tasks: the leader stamps `CreatedAt` and `UpdatedAt`, and the node's stamp was made
-//! between the two. Usually it was made a moment before `UpdatedAt`. But a node that reconnects, for example after an election, reports
-//! all its tasks again with their old stamps (seen on 28.5). For those tasks, only the whole interval is known.
+//! A node timestamps task states and log lines with its own clock, and Docker corrects neither. pinnace corrects them
+//! as it reads them, so `pinnace_core` deals with only one clock. Start at [`NodeClocks::learn`].
 //!
-//! A task can be months old, and somebody may have corrected the clock since. The newest log lines show that; see
+//! The API does not expose a node's time, so the lead is estimated from tasks. The leader sets `CreatedAt` and
+//! `UpdatedAt`, and the node's timestamp was made between the two, usually just before `UpdatedAt`. However, a node
+//! that reconnects, for example after an election, reports all its tasks again with their old timestamps (seen on
+//! Docker 28.5). Those tasks only give a range for the lead.
+//!
+//! A task can be months old, and the node's clock may have been corrected since. The newest log lines reveal that; see
 //! [`NodeClocks::check_against_log`].
 
 use std::collections::HashMap;
@@ -17,10 +20,11 @@ use pinnace_core::timeline::limits::{LARGE_CLOCK_DIFFERENCE, SLACK};
 
 use super::clock_offset::LEAST;
 
-/// A report takes a moment to reach the leader, so smaller differences are not corrected. In milliseconds, like all numbers here.
+/// Clock differences below this are not corrected, because a node's report takes a moment to reach the leader. In
+/// milliseconds, like all numbers in this module.
 const TOLERANCE: i64 = SLACK.as_secs().cast_signed() * 1000;
 const LARGE: i64 = LARGE_CLOCK_DIFFERENCE.as_secs().cast_signed() * 1000;
-/// A node reports its tasks within this time of a restart.
+/// After a restart, a node reports its tasks within this many milliseconds.
 const RESTART_REPORT: i64 = 30_000;
 
 /// A task whose times have not been converted to this machine's clock yet.
@@ -29,15 +33,17 @@ pub(super) struct UndatedTask {
     pub task: Task,
     pub created: Option<SwarmTime>,
     pub updated: Option<SwarmTime>,
-    /// `Status.Timestamp`.
+    /// When the task entered its current state (`Status.Timestamp`), usually by its node's clock.
     pub stamped: Option<SwarmTime>,
 }
 
 impl UndatedTask {
-    /// Sets the task's times. `leader` is how far the leader's clock is ahead of this machine's.
+    /// Converts the task's times to this machine's clock. `leader` is how far the leader's clock is ahead of this
+    /// machine's.
     pub(super) fn dated(self, leader: ClockOffset, clocks: &NodeClocks) -> Task {
         let since = self.entered(clocks).map(|at| leader.to_local(at));
-        // An engine that restarts stamps its completed tasks again, and removes the containers that had the real time (seen on 28.5).
+        // A restarting engine gives its completed tasks new timestamps, and removes the containers that had the real
+        // time (seen on Docker 28.5).
         let is_end_doubtful = self.task.state == TaskState::Complete && clocks.may_follow_restart(&self);
         Task { created: self.created.map(|at| leader.to_local(at)), since, is_end_doubtful, ..self.task }
     }
@@ -47,19 +53,20 @@ impl UndatedTask {
         let (Some(stamped), Some(created), Some(updated)) = (self.stamped, self.created, self.updated) else {
             return self.stamped;
         };
-        // A stamp that agrees with the leader's was made while the clocks agreed.
+        // A timestamp that matches the leader's was made while the clocks agreed, so it needs no correction.
         let node = self.reporting_node().filter(|_| (stamped.millis() - updated.millis()).abs() > TOLERANCE);
         let lead = node.and_then(|node| clocks.nodes.get(node)).map_or(0, |clock| clock.lead);
         let at = SwarmTime::from_millis(stamped.millis() - lead);
         Some(match at {
             _ if created > updated || (created..=updated).contains(&at) => at,
             _ if at > updated || self.task.state == TaskState::Running => updated,
-            // The end of the task is not known, and a life that is too long would prove a run that never happened.
+            // The time at which the task ended is unknown. Assume the shortest lifetime, because an overestimate could
+            // count as a successful run.
             _ => created,
         })
     }
 
-    /// Returns the node that stamped the task's state; `None` if the leader did.
+    /// Returns the node whose clock timestamped the task's state, or `None` if the leader set the state.
     fn reporting_node(&self) -> Option<&NodeId> {
         let task = &self.task;
         let is_from_node = match task.state {
@@ -77,7 +84,8 @@ impl UndatedTask {
         task.node.as_ref().filter(|_| is_from_node)
     }
 
-    /// Returns whether the leader has had no reason to write the task since the node's report, apart from a reconnect.
+    /// True if the leader has had no reason to update the task since the node reported its state, except for a
+    /// reconnect of the node.
     fn is_unchanged_since_report(&self) -> bool {
         let Task { state, desired, .. } = &self.task;
         match state {
@@ -88,10 +96,11 @@ impl UndatedTask {
     }
 }
 
-/// What one task shows about its node's clock: the lead was between `least` and `most`.
+/// One task's evidence about its node's clock: the node was between `least` and `most` milliseconds ahead of the
+/// leader.
 struct Sample<'a> {
     node: &'a NodeId,
-    /// The earliest time at which the node can have made the stamp.
+    /// The earliest time, by the leader's clock, at which the node can have timestamped the task.
     at: SwarmTime,
     least: i64,
     most: i64,
@@ -109,19 +118,19 @@ impl Sample<'_> {
 
 #[derive(Debug, Default)]
 struct NodeClock {
-    /// How far the node's clock was ahead of the leader's, by its newest tasks.
+    /// How many milliseconds the node's clock was ahead of the leader's, according to its newest tasks.
     lead: i64,
-    /// The time of the sample that `lead` rests on. Older samples are ignored.
+    /// The time of the sample that `lead` is based on. Older samples are ignored.
     sampled: Option<SwarmTime>,
-    /// Set once a task of the node has been seen.
+    /// True once any task has provided a sample of this node's clock.
     has_tasks: bool,
-    /// Set if `lead` is only a bound, which the next exact sample replaces.
+    /// True if `lead` is only a bound, which the next exact sample replaces.
     is_rough: bool,
-    /// Set if the node's logs show that its clock has been corrected since.
+    /// True if the node's logs show that its clock was corrected after `lead` was estimated.
     is_corrected: bool,
-    /// The latest stamp that has been seen in the node's logs.
+    /// The latest timestamp seen in any log from this node.
     newest_line: Option<SwarmTime>,
-    /// When the leader last wrote the node, which it does at each reconnect.
+    /// When the leader last updated the node object, which happens at every reconnect.
     written: Option<SwarmTime>,
 }
 
@@ -131,7 +140,7 @@ pub(super) struct NodeClocks {
     leader: Option<NodeId>,
     /// The node of the engine that pinnace is connected to.
     connected: Option<NodeId>,
-    /// The id of the config that pinnace created last, and the time of that by the connected manager's clock.
+    /// The id of the config that pinnace created last, and when the request was sent by the connected manager's clock.
     created_config: Option<(String, SwarmTime)>,
 }
 
@@ -149,17 +158,18 @@ impl NodeClocks {
         self.connected = Some(node.clone());
     }
 
-    /// Returns how far a node's clock is ahead of the leader's now, as far as that is known.
+    /// Returns how many milliseconds a node's clock is currently ahead of the leader's, or 0 if that is unknown.
     pub(super) fn lead(&self, node: &NodeId) -> i64 {
         self.nodes.get(node).filter(|clock| !clock.is_corrected).map_or(0, |clock| clock.lead)
     }
 
-    /// Returns the lead of the connected manager, whose clock stands in for the leader's until an event arrives.
+    /// Returns how many milliseconds the connected manager's clock is ahead of the leader's. Until an event arrives,
+    /// the leader's time is derived from that manager's.
     pub(super) fn lead_of_connected_node(&self) -> i64 {
         self.connected_follower().map_or(0, |node| self.lead(node))
     }
 
-    /// Returns the connected manager if it is not the leader, and no task has shown its clock.
+    /// Returns the connected manager if it is not the leader, and no task has provided a sample of its clock yet.
     pub(super) fn unsampled_follower(&self) -> Option<&NodeId> {
         self.connected_follower().filter(|node| self.nodes.get(*node).is_some_and(|clock| !clock.has_tasks))
     }
@@ -173,7 +183,8 @@ impl NodeClocks {
         self.created_config = Some((id.to_owned(), now));
     }
 
-    /// Learns the connected manager's lead from the leader's date on that config. This also works for a manager without tasks.
+    /// If `id` is the config that pinnace created last, estimates the connected manager's clock from the leader's
+    /// timestamp on that config. This works even for a manager without tasks.
     pub(super) fn learn_from_config(&mut self, id: &str, created: SwarmTime) {
         let Some((_, by_manager)) = self.created_config.take_if(|(own, _)| own == id) else { return };
         let Some(node) = self.connected_follower().cloned() else { return };
@@ -184,7 +195,7 @@ impl NodeClocks {
         }
     }
 
-    /// Returns whether the leader's last write to a task may be the report of a node that has just restarted.
+    /// True if the task's last update may come from a node that had just restarted and reported its tasks again.
     fn may_follow_restart(&self, task: &UndatedTask) -> bool {
         let (Some(node), Some(created), Some(updated)) = (&task.task.node, task.created, task.updated) else {
             return false;
@@ -194,18 +205,19 @@ impl NodeClocks {
     }
 
     fn may_have_reconnected(&self, node: &NodeId, since: SwarmTime) -> bool {
-        // A node is also written when a new task attaches it to a network.
+        // The leader also updates a node when a new task attaches the node to a network.
         let written = self.nodes.get(node).and_then(|clock| clock.written);
         written.is_some_and(|written| written.millis() > since.millis() + TOLERANCE)
     }
 
-    /// Returns the smallest and the largest lead; `None` if no task has shown a difference.
+    /// Returns the smallest and the largest clock difference between a node and the leader, in milliseconds. The range
+    /// includes 0. Returns `None` if no node's clock differs.
     pub(super) fn extremes(&self) -> Option<(i64, i64)> {
         let leads = self.nodes.values().map(|clock| clock.lead);
         Some(leads.fold((0, 0), |(least, most), lead| (lead.min(least), lead.max(most)))).filter(|both| *both != (0, 0))
     }
 
-    /// Lists the samples that are newer than the estimate of their node.
+    /// Extracts clock samples from `tasks`, and skips samples that are older than their node's current estimate.
     fn new_samples<'a>(&self, tasks: &'a [UndatedTask], trusts_nodes: bool) -> Vec<Sample<'a>> {
         let sample = |task: &'a UndatedTask| {
             let (node, stamped, created, updated) =
@@ -221,21 +233,23 @@ impl NodeClocks {
         tasks.iter().filter_map(sample).collect()
     }
 
-    /// Returns whether a node seems to have fallen behind. A reconnect looks the same, so the nodes must be listed again to tell.
+    /// True if `tasks` suggest that a node's clock has fallen behind. A reconnect looks the same, so the nodes must be
+    /// listed again to tell the two apart.
     pub(super) fn needs_fresh_nodes(&self, tasks: &[UndatedTask]) -> bool {
         let lead = |node| self.nodes.get(node).map_or(0, |clock| clock.lead);
         let samples = self.new_samples(tasks, true);
         samples.iter().any(|sample| sample.is_exact() && sample.most + TOLERANCE < lead(sample.node))
     }
 
-    /// Updates the estimates. Pass `trusts_nodes` unless the nodes had to be listed again and could not be.
+    /// Updates the nodes' clock estimates from `tasks`. Pass false for `trusts_nodes` if a fresh list of nodes was
+    /// needed but could not be read.
     pub(super) fn learn(&mut self, tasks: &[UndatedTask], trusts_nodes: bool) {
         let mut samples = self.new_samples(tasks, trusts_nodes);
         samples.sort_unstable_by_key(|sample| sample.at);
         for sample in samples {
             let clock = self.nodes.entry(sample.node.clone()).or_default();
             clock.has_tasks = true;
-            // The estimate changes only when it has to, so that a task has the same times whenever it is read.
+            // Change the estimate only when necessary, so that a task has the same times whenever it is read.
             if !sample.allows(clock.lead) || (clock.is_rough && sample.is_exact()) {
                 clock.lead = if sample.allows(0) { 0 } else { 0.clamp(sample.least, sample.most) };
                 clock.is_rough = !sample.is_exact();
@@ -246,9 +260,11 @@ impl NodeClocks {
         }
     }
 
-    /// Checks the estimate of a node against the newest line of one of its logs, and drops it if the clocks now agree.
+    /// Checks a node's clock estimate against the timestamp of its newest log line, and discards the estimate if the
+    /// clock has been corrected.
     ///
-    /// `now` is the time by the connected manager's clock, and `connected_lead` the lead that is assumed for that manager.
+    /// `now` is the time by the connected manager's clock, and `connected_lead` is how far that clock is assumed to be
+    /// ahead of the leader's.
     pub(super) fn check_against_log(&mut self, node: &NodeId, stamp: SwarmTime, now: SwarmTime, connected_lead: i64) {
         let Some(clock) = self.nodes.get_mut(node) else { return };
         let (ahead, expected) = (stamp.millis() - now.millis(), clock.lead - connected_lead);
@@ -261,7 +277,7 @@ impl NodeClocks {
             return;
         }
         let would_be_in_future = ahead > expected + margin;
-        // The line could also be an old one from a fast clock. But taking current errors for old ones is the worse mistake.
+        // This could also be an old line from a fast clock, but mistaking current errors for old ones would be worse.
         let is_current = expected >= LARGE && ahead >= -margin && is_new;
         if would_be_in_future || is_current {
             clock.is_corrected = true;
@@ -284,7 +300,7 @@ mod tests {
         SwarmTime::from_millis(at * 1000)
     }
 
-    /// The state of a task, and the seconds of its creation, its node's stamp and its last write.
+    /// A task's state, followed by its `CreatedAt`, `Status.Timestamp` and `UpdatedAt` in seconds.
     type Times = (TaskState, [i64; 3]);
 
     fn task((state, times): &Times) -> UndatedTask {
@@ -293,7 +309,7 @@ mod tests {
         UndatedTask { task, created, updated, stamped }
     }
 
-    /// Returns what these tasks show about a node that last connected at some second.
+    /// Returns the clock estimates from `tasks`, for a node that last connected at second `connected`.
     fn learned(connected: i64, tasks: &[Times]) -> NodeClocks {
         let mut clocks = NodeClocks::default();
         clocks.note_nodes(&[Node { written: Some(Time(connected * 1000)), ..sample::node("a") }]);
@@ -349,7 +365,7 @@ mod tests {
 
     #[test]
     fn logs_show_that_a_clock_has_been_corrected() {
-        // The stamps of the newest lines, in seconds after the present.
+        // `lines` holds the timestamps of the newest log lines, in seconds from now.
         for (lead, lines, expected) in [
             (-600, &[-601][..], -600),
             (-600, &[-100], 0),

@@ -1,4 +1,4 @@
-//! Requests to servers on the nodes of a swarm, past its engine.
+//! Sends requests directly to ports on the swarm's nodes, without going through Docker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,19 +13,20 @@ use super::tls::CertificatePaths;
 use super::{Docker, DockerError, EngineAddress};
 use crate::http::Connector;
 
-/// The longest answer, in bytes.
+/// The maximum size of a response, in bytes.
 const LONGEST: usize = 8 << 20;
 
-/// A client for such servers.
 pub(crate) struct PortClient(HttpClient);
 
 impl Docker {
-    /// Returns whether the addresses of the nodes mean the same here. Behind SSH they may be those of other machines.
+    /// True if the nodes' addresses are assumed to be valid from this machine. Over SSH, the same addresses may belong
+    /// to unrelated machines.
     pub(crate) fn shares_network(&self) -> bool {
         !self.address().starts_with("ssh://")
     }
 
-    /// Returns whether a server accepts a connection in time. Those in this process speak HTTP.
+    /// True if `host` accepts a TCP connection on `port` within `time`. A simulated swarm is checked with an HTTP
+    /// request instead.
     pub(crate) async fn connects(&self, host: &str, port: u16, time: Duration) -> bool {
         if let (EngineAddress::Memory(_), Ok(client)) = (&self.endpoint().host, self.port_client(None)) {
             return client.call(&base_url(false, host, port), None, time).await.is_ok();
@@ -33,7 +34,8 @@ impl Docker {
         matches!(tokio::time::timeout(time, tokio::net::TcpStream::connect((host, port))).await, Ok(Ok(_)))
     }
 
-    /// Returns a client, with TLS if there are settings for it. The nodes of a swarm in this process are in it too.
+    /// Creates a client for servers on the nodes, with TLS if `tls` is given. For a simulated swarm, the client
+    /// connects in memory.
     pub(crate) fn port_client(&self, tls: Option<&CertificatePaths>) -> Result<PortClient, DockerError> {
         let connector = match (&self.endpoint().host, tls) {
             (EngineAddress::Memory(open), _) => Connector::Memory(Arc::clone(open)),
@@ -45,17 +47,19 @@ impl Docker {
 }
 
 impl PortClient {
-    /// Returns the status of a GET that names this `host`, if there is an answer.
+    /// Sends a GET with an optional `Host` header, and returns the response's status. Returns `None` if the request
+    /// fails.
     pub(crate) async fn status(&self, url: &str, host: Option<&str>, time: Duration) -> Option<u16> {
         let headers = Vec::from_iter(host.map(|host| ("host", host.to_owned())));
         let request = build("asking", Method::GET, url, Bytes::new(), &headers).ok()?;
         Some(self.0.call("asking", request, EngineCallLimits { time, bytes: LONGEST }).await.ok()?.status.as_u16())
     }
 
-    /// Sends a GET, or a POST of this body, once. Returns the status and the body, which is null unless it is JSON.
+    /// Sends a GET, or a POST if `body` is given. Returns the status and the JSON response, which is null if the
+    /// response is not JSON.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// A message that explains why there was no response.
     pub(crate) async fn call(&self, url: &str, body: Option<&Value>, time: Duration) -> Result<(u16, Value), String> {
         let (method, body) = body.map_or((Method::GET, Bytes::new()), |body| (Method::POST, body.to_string().into()));
         let request = build("asking", method, url, body, &[]).map_err(|_| "the address is not valid".to_owned())?;
@@ -68,7 +72,7 @@ impl PortClient {
     }
 }
 
-/// Returns the address of a server, without a path.
+/// Formats a URL without a path, such as `http://10.0.0.1:8008`. An IPv6 address is put in brackets.
 pub(crate) fn base_url(tls: bool, host: &str, port: u16) -> String {
     let scheme = if tls { "https" } else { "http" };
     if host.contains(':') { format!("{scheme}://[{host}]:{port}") } else { format!("{scheme}://{host}:{port}") }

@@ -1,7 +1,7 @@
-//! The only way to change a node.
+//! Updates and removes nodes. All changes to nodes go through this module.
 //!
-//! The engine replaces a node's whole spec too: what is left out of it, such as a label, is lost. So the body is again
-//! the engine's own text, except for the edits.
+//! As with services, an update replaces the whole spec, so an omitted label would be lost. The request body is
+//! therefore the engine's own JSON text with the edits spliced in.
 
 use std::fmt;
 
@@ -21,13 +21,13 @@ use super::error::DockerError;
 use super::service_update::SpecEditState;
 use super::{json_decoder, splice};
 
-/// A node at one version, read for an update, with its raw spec. The raw spec does not leave this module.
+/// A node as read for an update, with its version index and raw spec. The raw spec does not leave this module.
 #[derive(Clone)]
 pub struct NodeRevision {
     pub node: Node,
-    /// The version index that a post uses.
+    /// The version index to send with an update. The engine refuses the update if the node has changed since.
     pub(crate) index: u64,
-    /// The API version of the engine that it was read from.
+    /// The API version of the engine that returned the node.
     api: String,
     raw: String,
     spec: Value,
@@ -39,7 +39,6 @@ impl fmt::Debug for NodeRevision {
     }
 }
 
-/// The outer fields of a node that an update needs.
 #[derive(Deserialize)]
 struct NodeJson<'a> {
     #[serde(borrow, rename = "Spec")]
@@ -68,7 +67,8 @@ impl NodeRevision {
         })
     }
 
-    /// Returns the state of the edited places. A node that exists is not removed, so a removal is at its start.
+    /// Checks whether `edits` have been applied to the node. A removal never counts as applied, because the node still
+    /// exists.
     pub fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
         let Some(removal) = edits.iter().find(|edit| edit.path == WHOLE_NODE) else {
             return SpecEditState::of(&self.spec, edits);
@@ -79,17 +79,18 @@ impl NodeRevision {
 }
 
 impl Docker {
-    /// Reads a node for an update.
+    /// Reads a node with the version index and raw spec that an update needs.
     ///
     /// # Errors
-    /// A fault if it cannot be read or does not exist ([`DockerError::is_not_found`]).
+    /// Fails if the node cannot be read or does not exist ([`DockerError::is_not_found`]).
     pub(crate) async fn node_for_update(&self, node_id: &NodeId) -> Result<NodeRevision, DockerError> {
         let what = format!("reading node {}", clean(node_id));
         let (body, api) = self.get_with_api(&what, &format!("/nodes/{}", encoded(node_id))).await?;
         NodeRevision::read(&body, api, self.clock_offset()).ok_or_else(|| DockerError::bad(&what, "it is not a node"))
     }
 
-    /// Posts the spec that was read, with these edits applied, at the version that was read; or removes the node.
+    /// Applies `edits` to the revision's spec, and posts the result at the revision's version. If an edit is a removal,
+    /// removes the node instead.
     pub(crate) async fn post_node(
         &self,
         revision: &NodeRevision,
@@ -105,7 +106,8 @@ impl Docker {
         self.post_node_spec(&what, revision, body).await
     }
 
-    /// Posts the unchanged spec at the version that was read: a fencing write, which only moves the version.
+    /// Posts the node's spec unchanged. This only advances the version index, so that a pending update at the old
+    /// version can no longer succeed.
     pub(crate) async fn post_node_as_read(&self, revision: &NodeRevision) -> Result<(), DockerError> {
         self.post_node_spec(
             &format!("blocking a pending update of node {}", revision.node.hostname),
@@ -120,8 +122,8 @@ impl Docker {
         self.post_spec(what, &revision.api, &path, body, &[]).await.map(drop)
     }
 
-    /// Removes a node, never by force: the engine refuses unless it is a worker that is down. A removal has no version, but
-    /// whoever repeats it finds no node any more.
+    /// Removes a node without forcing, so the engine refuses unless the node is a worker that is down. A removal has no
+    /// version check, but is safe to repeat.
     async fn remove_node(&self, node: &Node) -> Result<(), DockerError> {
         let what = format!("removing node {}", node.hostname);
         let path = format!("/nodes/{}", encoded(&node.id));
@@ -131,10 +133,11 @@ impl Docker {
         }
     }
 
-    /// Checks that updates of an object reach the engine, by one without version and spec, which it always refuses.
+    /// Checks that no proxy or plugin blocks updates of `target`. The check sends an update without version and spec,
+    /// which the engine itself always rejects.
     ///
     /// # Errors
-    /// A fault if a filter before the engine refuses updates.
+    /// Fails if the update is blocked in front of the engine.
     pub(crate) async fn updates_pass(&self, target: Target<'_>) -> Result<(), DockerError> {
         let (what, path) = match target {
             Target::Service(id) => ("updating services", format!("/services/{}/update", encoded(id))),

@@ -1,4 +1,4 @@
-//! The job that makes one node pull an image.
+//! The helper job that makes one node pull an image.
 
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use serde_json::json;
@@ -6,11 +6,12 @@ use serde_json::json;
 use super::{Docker, DockerError};
 use pinnace_core::text::redacted::Redacted;
 
-/// A program that no image has: the node pulls, and nothing of the image runs.
+/// A command that exists in no image, so that the node pulls the image but runs none of its code.
 const NO_PROGRAM: &str = "/pinnace-only-pulls";
 
 impl Docker {
-    /// Starts the job of a change. Its task is `ready` or has `failed` once the node has the image; otherwise it is `rejected`.
+    /// Starts a helper job that pulls `image` on `node`. The job's task becomes `ready` or `failed` once the node has
+    /// the image, and `rejected` if the pull fails.
     pub(crate) async fn start_pull(
         &self,
         (name, change): (&str, &str),

@@ -1,4 +1,4 @@
-//! The read calls for nodes, services, tasks and the engine's info, in the core's types.
+//! Reads nodes, services, tasks and system information, and returns them as `pinnace_core` types.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -22,51 +22,48 @@ use super::node_clocks::UndatedTask;
 pub enum TaskFilter<'a> {
     /// All tasks whose desired state is running.
     Running,
-    /// The tasks of these services, by id, whose desired state is running.
     RunningOf(&'a [ServiceId]),
-    /// All stored tasks of a node, by id. On a node that is down the desired state of its tasks is shutdown,
-    /// although the swarm counts them as running.
+    /// All stored tasks on a node, whatever their desired state. If the node is down, the desired state of its tasks is
+    /// shutdown, although the swarm counts them as running.
     On(&'a NodeId),
-    /// All stored tasks of these services, by id, with the hash of the untouched part of their templates.
+    /// All stored tasks of these services. Only this filter also hashes each task's template, so that revisions can be
+    /// compared.
     History(&'a [ServiceId]),
 }
 
-/// The engine's info, and its role in a swarm.
+/// The engine's response to `GET /info`, including its role in the swarm.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SystemInfo {
-    /// The part that the world stores.
+    /// The subset of the system information that is stored in the `World`.
     pub engine: EngineInfo,
     /// The state of the engine in the swarm: `active`, `inactive`, `pending`, `locked` or `error`.
     pub state: String,
     pub is_manager: bool,
-    /// The engine's error about the swarm; empty if there is none.
+    /// The swarm error that the engine reports; empty if there is none.
     pub error: String,
-    /// The addresses of the other managers that it knows.
+    /// The addresses of the other managers that the engine knows.
     pub managers: Vec<String>,
-    /// The URLs of its mirrors of Docker Hub.
     pub(crate) mirrors: Vec<String>,
     pub(crate) proxies: crate::http::Proxies,
 }
 
-/// A list of the engine, as far as it can be understood.
+/// The result of a list request: the entries that could be decoded, and a count of the rest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApiListing<T> {
-    /// The entries that can be read.
     pub(crate) items: Vec<T>,
-    /// The number of other entries.
     pub(crate) unreadable: usize,
 }
 
 impl Docker {
-    /// Lists all nodes.
+    /// Lists all nodes, and skips entries that cannot be decoded.
     ///
     /// # Errors
-    /// A fault if they cannot be read; the fault identifies a worker, a locked swarm or a missing leader.
+    /// Fails if the list cannot be read. The error shows whether the cause is a worker node, a locked swarm or a
+    /// missing leader.
     pub async fn nodes(&self) -> Result<Vec<Node>, DockerError> {
         Ok(self.list_nodes().await?.items)
     }
 
-    /// Lists all nodes, and counts those that cannot be understood.
     pub(crate) async fn list_nodes(&self) -> Result<ApiListing<Node>, DockerError> {
         let what = "reading the nodes";
         let body = self.get_bytes(what, "/nodes").await?;
@@ -79,7 +76,7 @@ impl Docker {
     /// Reads one service by id or name, without task counts.
     ///
     /// # Errors
-    /// A fault if it cannot be read or does not exist ([`DockerError::is_not_found`]).
+    /// Fails if the service cannot be read or does not exist ([`DockerError::is_not_found`]).
     pub async fn service(&self, id_or_name: &str) -> Result<Service, DockerError> {
         let what = format!("reading service {}", clean(id_or_name));
         let body = self.get_bytes(&what, &format!("/services/{}", encoded(id_or_name))).await?;
@@ -87,20 +84,19 @@ impl Docker {
         json_decoder::service(raw, self.clock_offset()).ok_or_else(|| DockerError::bad(&what, "it is not a service"))
     }
 
-    /// Lists tasks.
+    /// Lists the tasks that match a filter, and skips entries that cannot be decoded.
     ///
     /// # Errors
-    /// The same as [`Docker::nodes`]; 404 if one of the named services or the node no longer exists.
+    /// Fails like [`Docker::nodes`], and with status 404 if a service or node in the filter no longer exists.
     pub async fn tasks(&self, which: TaskFilter<'_>) -> Result<Vec<Task>, DockerError> {
         Ok(self.list_tasks(which).await?.items)
     }
 
-    /// Lists all stored tasks of a service.
+    /// Lists the tasks of a service, including the finished tasks that Docker still stores.
     pub(crate) async fn tasks_of(&self, service: &ServiceId) -> Result<Vec<Task>, DockerError> {
         self.tasks(TaskFilter::History(std::slice::from_ref(service))).await
     }
 
-    /// Lists tasks, and counts those that cannot be understood.
     pub(crate) async fn list_tasks(&self, which: TaskFilter<'_>) -> Result<ApiListing<Task>, DockerError> {
         let what = "reading the tasks";
         let running = ("desired-state", &["running"][..]);
@@ -133,7 +129,8 @@ impl Docker {
         Ok(tasks)
     }
 
-    /// Reads the ended tasks of the connected manager if it has no running one, as after a drain. They show whether its clock is off.
+    /// Estimates the connected manager's clock from its finished tasks. This is needed when the manager has no running
+    /// task, for example after a drain.
     pub(crate) async fn sample_connected_clock(&self) {
         let node = self.node_clocks().unsampled_follower().cloned();
         if let Some(node) = node {
@@ -141,7 +138,7 @@ impl Docker {
         }
     }
 
-    /// Learns the nodes' clocks from these tasks, and then converts their times.
+    /// Updates the nodes' clock estimates from `tasks`, and then converts the tasks' times to this machine's clock.
     async fn date_tasks(&self, tasks: Vec<UndatedTask>) -> Vec<Task> {
         let needs_nodes = self.node_clocks().needs_fresh_nodes(&tasks);
         let trusts_nodes = !needs_nodes || self.list_nodes().boxed().await.is_ok();
@@ -150,14 +147,15 @@ impl Docker {
         tasks.into_iter().map(|task| task.dated(leader, &clocks)).collect()
     }
 
-    /// Sets the id of the swarm, unless it is empty or one is known. From then on, [`Docker::ping`] refuses an engine of another swarm.
+    /// Makes [`Docker::ping`] refuse engines that do not belong to the swarm `id`. Does nothing if `id` is empty, or if
+    /// a swarm id is already known.
     pub fn expect_swarm(&self, id: &str) {
         if !id.is_empty() {
             self.managers().swarm.get_or_init(|| id.to_owned());
         }
     }
 
-    /// Takes the ids of the other swarms that [`Docker::ping`] has refused since the last call.
+    /// Returns and clears the ids of the other swarms whose engines [`Docker::ping`] has refused.
     pub(crate) fn take_refused_swarms(&self) -> std::collections::BTreeSet<String> {
         std::mem::take(&mut crate::lock(&self.managers().refused_swarms))
     }
@@ -169,7 +167,7 @@ impl Docker {
         Ok(info)
     }
 
-    /// Reads the name of a network, by its id; a network that no longer exists has none.
+    /// Looks up the name of the network `id`. If the network no longer exists, the observation has no name.
     pub(crate) async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
         let name = match self.get::<Value>("reading a network", &format!("/networks/{}", encoded(id))).await {
             Ok(network) => Some(json_decoder::text(&network, "/Name")).filter(|name| !name.is_empty()),
@@ -210,7 +208,8 @@ pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
     }
 }
 
-/// Reads a list entry by entry, so that an unreadable entry does not affect the others; `null` is an empty list.
+/// Decodes a JSON list entry by entry, so that an unreadable entry does not affect the others. `null` counts as an
+/// empty list.
 pub(super) fn listing<T>(
     what: &str,
     body: &[u8],
@@ -243,9 +242,10 @@ pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) ->
     ApiListing { items, unreadable: odd }
 }
 
-/// Drops the older tasks of slots that have very many. The engine keeps five a slot, unless it is set to keep more.
+/// In a long list, keeps only the newest tasks of each slot. By default the engine stores five tasks for a slot, but it
+/// can be configured to store many more.
 ///
-/// A long list is left sorted by slot, the newest first: that spares the console most of the work of its own sorts.
+/// A long list is left sorted by slot with the newest task first, which saves the console most of its own sorting.
 fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
     let all = tasks.len();
     if all < MANY {
@@ -264,9 +264,9 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
     }
 }
 
-/// The number of tasks from which a list is looked through for such slots.
+/// The length from which a list of tasks is checked for slots with too many tasks.
 const MANY: usize = 2000;
-/// The most tasks of one slot that are kept then.
+/// The maximum number of tasks kept for one slot when a long list is trimmed.
 const KEPT: usize = 50;
 
 #[cfg(test)]

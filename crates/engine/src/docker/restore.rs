@@ -1,6 +1,9 @@
-//! The spec that a step about an image leads to, with the parts of an earlier revision if it restores any.
+//! Builds the spec that an image step posts, including the parts that the step restores from an earlier revision.
 //!
-//! The values of those parts are read from the engine's copy or a release, and stay in this module.
+//! A *revision* is a task template with its image. Plans and the history describe a revision only as named parts with
+//! hashes, because the values may be secret. When the step runs, `Docker::find_copy` finds the values in the service's
+//! current or previous spec, in one of its tasks, or in a release. A crash loop can push the last such task out of
+//! Docker's task history, so the client keeps a copy of that task's template in memory (`held_specs`).
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -19,7 +22,7 @@ use super::service_update::{ServiceRevision, SpecEditState};
 use super::{json_decoder, spec_fields, spec_parts, splice};
 use crate::credentials::Redacted;
 
-/// The spec from which a step takes its values.
+/// The full spec from which a step copies the values that its plan knows only by hash. `Debug` hides the content.
 #[derive(Clone)]
 pub struct SourceSpec(pub(super) Value);
 
@@ -29,7 +32,8 @@ impl fmt::Debug for SourceSpec {
     }
 }
 
-/// The values of a part, for the screen alone. Each is `None` if that revision lacks the part.
+/// The current and the earlier value of one part of a spec, for display only. A value is `None` if that revision lacks
+/// the part.
 #[derive(Clone, Debug)]
 pub struct PartValues {
     pub part: PlannedPart,
@@ -47,7 +51,8 @@ fn has_parts(content: &SpecContent, copy: &SpecCopy) -> bool {
 }
 
 impl ServiceRevision {
-    /// Returns the state of the service with regard to a step.
+    /// Checks whether the step has been applied to the service, has not been applied yet, or conflicts with another
+    /// change.
     pub fn step_state(&self, step: &ImageStep) -> SpecEditState {
         if step.replaced_id() == Some(self.service.image()) {
             return SpecEditState::Before;
@@ -80,12 +85,13 @@ impl ServiceRevision {
         serde_json::from_str(self.previous.as_ref()?).ok()
     }
 
-    /// Returns whether the engine's previous spec has these parts.
+    /// True if the service's `PreviousSpec` matches the hashes in `copy`.
     pub(crate) fn previous_has(&self, copy: &SpecCopy) -> bool {
         self.service.compared.as_ref().is_some_and(|specs| has_parts(&specs.previous, copy))
     }
 
-    /// Returns the text of the spec that a step leads to. `source` is the copy that it needs.
+    /// Returns the JSON of the spec that results from applying or reverting a step. `source` supplies the values if the
+    /// step restores parts or rewrites the spec.
     pub(super) fn planned(
         &self,
         step: &ImageStep,
@@ -128,7 +134,8 @@ impl ServiceRevision {
     }
 }
 
-/// Returns a spec with the parts that a step takes from another one.
+/// Returns `spec` with the step's parts copied from `source`. Fails if the result differs from the revision that the
+/// plan showed.
 fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, image: &str) -> Result<Value, String> {
     let mut result = spec.clone();
     for part in parts.others(true) {
@@ -139,7 +146,7 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
         return Err("the restored spec would differ from the revision that the plan showed".to_owned());
     }
     if mixed.template.parts == content(source).template.parts {
-        // The engine keeps only the tasks whose template has the very same text.
+        // Copy the whole template, because the engine keeps a running task only if its template is exactly the same.
         spec_parts::set(&mut result, TEMPLATE, source.get("TaskTemplate").cloned());
         spec_parts::set(&mut result, "/TaskTemplate/Runtime", spec.pointer("/TaskTemplate/Runtime").cloned());
     }
@@ -150,7 +157,8 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
 }
 
 impl Docker {
-    /// Reads the templates of a service's tasks, with those that were rescued, each as a spec that has nothing else.
+    /// Returns the templates of a service's tasks, including templates that only the client still remembers. Each is
+    /// wrapped in a spec with only a `TaskTemplate`.
     pub(super) async fn task_specs(&self, service: &ServiceId) -> Result<Vec<Value>, DockerError> {
         #[derive(Deserialize)]
         struct TaskJson {
@@ -163,8 +171,10 @@ impl Docker {
         Ok(listed.chain(self.held().rescued(service)).map(spec_fields::with_template).collect())
     }
 
-    /// Finds the copy of a revision in a service's specs, its tasks or a release; `None` if it is gone. The same text comes first,
-    /// and of those, one with this image.
+    /// Searches the service's specs, its tasks and the releases for a spec that matches the hashes in `copy`. Returns
+    /// `None` if there is no such spec any more.
+    ///
+    /// An exactly equal template is preferred, and then a spec with `image`.
     pub(crate) async fn find_copy(
         &self,
         now: &ServiceRevision,
@@ -173,7 +183,7 @@ impl Docker {
     ) -> Result<Option<SourceSpec>, DockerError> {
         let mut of_tasks = self.task_specs(&now.service.id).await?;
         if copy.outer.is_some() {
-            // Tasks have no ports or labels of the service, so the previous spec has to give them.
+            // Tasks do not store the service's ports and labels, so take those from the previous spec.
             let with_outer = |mut task: Value| {
                 let mut spec = now.previous_spec()?;
                 spec_parts::set(&mut spec, TEMPLATE, task.pointer_mut(TEMPLATE).map(Value::take));
@@ -194,11 +204,11 @@ impl Docker {
         Ok(ranked.into_iter().max_by_key(|(rank, _)| *rank).map(|(_, spec)| SourceSpec(spec)))
     }
 
-    /// Reads the values of the parts that a step restores or offers, as the engine has them now; `None` if the copy of the earlier
-    /// revision is gone.
+    /// Reads the current and earlier values of the parts that a step restores or could restore. Returns `None` if no
+    /// copy of the earlier revision is left.
     ///
     /// # Errors
-    /// A fault if the service or its tasks cannot be read.
+    /// Fails if the service or its tasks cannot be read.
     pub async fn part_values(&self, step: &ImageStep) -> Result<Option<Vec<PartValues>>, DockerError> {
         let Some(parts) = &step.parts else { return Ok(Some(Vec::new())) };
         let now = self.get_for_update(&step.service).await?;
@@ -233,7 +243,7 @@ fn is_attachment(value: &Value) -> bool {
     value["Target"].as_str().is_some_and(|target| !target.contains('/'))
 }
 
-/// Returns the value of a part with names in the place of ids.
+/// Formats the value of a spec part for display, with the names of secrets, configs and networks instead of their ids.
 fn in_words(value: &Value, networks: &[Value]) -> String {
     if let Some(name) = value["ConfigName"].as_str().or(value["SecretName"].as_str()) {
         let file = &value["File"];

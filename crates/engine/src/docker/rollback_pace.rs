@@ -1,4 +1,9 @@
-//! The posts that go at another pace than the service's own: a rollback, and a canary with its release.
+//! Builds the service updates that do not follow the service's own update policy: rollbacks and canaries.
+//!
+//! A *pace* is the parallelism, delay and order in which tasks are replaced. To get another pace, pinnace uses Docker's
+//! own rollback, or posts a *temporary policy* in `UpdateConfig` and restores the service's own policy afterwards. A
+//! *hold* is a temporary policy with the longest possible delay, which stops a canary update after its first batch of
+//! tasks.
 
 use pinnace_core::journal::TemporaryPolicy;
 use pinnace_core::plan::{Direction, ImageStep, Pace, PaceChoice, PaceMeans, SpecEdit};
@@ -12,11 +17,11 @@ use super::service_update::{ServiceRevision, UpdateCredentials, UpdateReply};
 use super::spec_parts::meaning;
 use super::{json_decoder, spec_fields, splice};
 
-/// The update that a step posts to one version of a service.
+/// A service update that is ready to post. It is valid only for the service version that it was built from.
 pub struct PacedUpdate {
     body: String,
     is_engine_rollback: bool,
-    /// The policy that it posts in place of the service's own.
+    /// The temporary update policy in the posted spec. `None` if the spec keeps the service's own policy.
     pub policy: Option<TemporaryPolicy>,
 }
 
@@ -25,14 +30,15 @@ fn with_policy(raw: &str, before: Option<&Value>, after: Option<&Value>) -> Resu
     splice::splice(raw, &[edit], Direction::Forward).map_err(|why| why.to_string())
 }
 
-/// Returns the entry of the temporary policy that a spec of a service has.
+/// Finds the entry in `policies` whose temporary update policy is currently in the service's `spec`.
 fn standing<'a>(spec: &Value, service: &Service, policies: &'a [TemporaryPolicy]) -> Option<&'a TemporaryPolicy> {
     let has = meaning(spec.pointer(UPDATE_POLICY)?);
     policies.iter().find(|policy| policy.service == service.id && meaning(&policy.temporary) == has)
 }
 
 impl ServiceRevision {
-    /// Returns the revision as it would be with the service's own update policy. Its parsed service keeps the policy in force.
+    /// Replaces a temporary update policy in the spec with the service's own policy. The parsed `service` field still
+    /// shows the policy that is in force.
     #[must_use]
     pub(crate) fn behind(mut self, policies: &[TemporaryPolicy]) -> Self {
         let own = standing(&self.spec, &self.service, policies).map(|policy| policy.own.as_ref());
@@ -45,12 +51,13 @@ impl ServiceRevision {
         self
     }
 
-    /// Returns whether a temporary policy stands in the spec.
+    /// True if the service's spec in the swarm has one of pinnace's temporary update policies.
     pub(crate) fn is_paced(&self) -> bool {
         self.paced.is_some()
     }
 
-    /// Returns whether the previous spec is a hold, or this one with a temporary policy, which `docker service rollback` would bring back.
+    /// True if `docker service rollback` would bring back a temporary update policy. That is the case if the previous
+    /// spec holds a canary, or differs from the current spec only by a temporary policy.
     pub(crate) fn was_paced(&self, policies: &[TemporaryPolicy]) -> bool {
         self.previous_spec().is_some_and(|mut previous| {
             let had = standing(&previous, &self.service, policies);
@@ -59,7 +66,8 @@ impl ServiceRevision {
         })
     }
 
-    /// Returns the pace at which a step goes back: by the service's own rollback policy, not by one that a failed deploy brought.
+    /// Returns the pace for rolling back a step. It follows the rollback policy from before the step, not a policy that
+    /// the failed deploy introduced.
     pub(crate) fn pace_back(&self, step: &ImageStep) -> Option<Pace> {
         let mut spec = self.spec.clone();
         for edit in step.rewrite.iter().flat_map(|rewrite| &rewrite.settings) {
@@ -69,11 +77,13 @@ impl ServiceRevision {
         let mut service = Service { policy: json_decoder::policy(&self.spec), ..self.service.clone() };
         service.policy.rollback = target.rollback.clone();
         let pace = Pace::toward(&service, target.orders(), PaceChoice::default())?;
-        // The previous spec has the credentials from before the step.
+        // Docker's rollback would also restore the registry credentials from before the step, so avoid it if the step
+        // renews them.
         Some(if step.renews_login() { pace } else { Pace { by: PaceMeans::EngineRollback, ..pace } })
     }
 
-    /// Builds the update that gives a step's image to so many tasks, and holds the others. A failure pauses it however late it comes.
+    /// Builds a canary update, which applies the step to `tasks` tasks and leaves the others waiting. A task failure
+    /// pauses the update, however late the failure occurs.
     pub(crate) fn held(
         &self,
         step: &ImageStep,
@@ -87,7 +97,8 @@ impl ServiceRevision {
         self.with_temporary(&body, planned.pointer(UPDATE_POLICY), hold)
     }
 
-    /// Builds the update that lets the other tasks follow. The engine's rollback would return to the hold, so it pauses instead.
+    /// Builds the update that ends a canary and updates the remaining tasks. A failure action of `rollback` is
+    /// temporarily changed to `pause`, because Docker would roll back to the canary's spec.
     pub(crate) fn released(&self) -> Result<PacedUpdate, String> {
         let own = self.spec.pointer(UPDATE_POLICY);
         let Some(mut policy) =
@@ -105,8 +116,8 @@ impl ServiceRevision {
         Ok(PacedUpdate { body, is_engine_rollback: false, policy: Some(policy) })
     }
 
-    /// Builds the update of a step. The engine's rollback is used only if `pace` allows it and it gives the same spec. `known` are the
-    /// temporary policies that may stand already.
+    /// Builds the update that applies or reverts a step. Docker's own rollback is used only if `pace` allows it and it
+    /// results in the same spec. `known` lists the temporary policies that may already be in place.
     pub(crate) fn update(
         &self,
         step: &ImageStep,
@@ -130,7 +141,8 @@ impl ServiceRevision {
         }
         let own = planned.pointer(UPDATE_POLICY).cloned();
         let mut policy = TemporaryPolicy { service: service.id.clone(), temporary: temporary(&service, pace, 0), own };
-        // What stands in the spec has to tell which own policy belongs to it, and must not be that one.
+        // The posted policy must identify which original policy to restore, and must differ from the service's own
+        // policy. Add nanoseconds until it is unique.
         let is_ambiguous = |policy: &TemporaryPolicy| {
             let is_rival = |other: &TemporaryPolicy| {
                 (&other.service, &other.temporary) == (&policy.service, &policy.temporary) && other != policy
@@ -148,7 +160,8 @@ impl ServiceRevision {
     }
 }
 
-/// Returns an update policy with a pace, and otherwise like the rollback policy. `longer` nanoseconds are added to its monitor time.
+/// Builds an `UpdateConfig` from `pace` and the service's rollback policy. `longer` adds nanoseconds to the monitor
+/// period, to make the policy unique.
 fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
     let rollback = &service.policy.rollback;
     json!({
@@ -161,7 +174,7 @@ fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
     })
 }
 
-/// Returns whether two specs mean the same, and have the same text in their templates.
+/// True if two specs are equivalent, and their task templates are exactly equal.
 fn is_same(mut one: Value, mut other: Value) -> bool {
     let editable_fields = |spec: &Value| {
         let editable_fields = spec_fields::editable_fields(spec);
@@ -177,7 +190,7 @@ fn is_same(mut one: Value, mut other: Value) -> bool {
 }
 
 impl Docker {
-    /// Posts an update at the version that it was built for.
+    /// Posts a prepared update. `revision` must be the revision that the update was built from.
     pub(crate) async fn post_update(
         &self,
         revision: &ServiceRevision,
@@ -185,12 +198,12 @@ impl Docker {
         auth: &UpdateCredentials,
     ) -> Result<UpdateReply, DockerError> {
         let what = format!("updating service {}", revision.service.name);
-        // The engine ignores the body of a rollback, except that it refuses one which names a removed secret.
+        // The engine ignores the body of a rollback, except that it refuses a body that refers to a removed secret.
         let query = if update.is_engine_rollback { "&rollback=previous" } else { "" };
         self.post_body(&what, revision, update.body.clone(), auth, query).await
     }
 
-    /// Posts the spec with the service's own update policy.
+    /// Ends a temporary update policy by posting the spec with the service's own policy.
     pub(crate) async fn post_own_policy(&self, revision: &ServiceRevision) -> Result<UpdateReply, DockerError> {
         let what = format!("restoring the update policy of {}", revision.service.name);
         self.post_body(&what, revision, revision.raw.clone(), &UpdateCredentials::Stored, "").await

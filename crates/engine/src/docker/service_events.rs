@@ -1,4 +1,4 @@
-//! The events of services and nodes that a manager still has in its memory.
+//! Reads the past service and node events that a manager still has in memory.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,23 +12,27 @@ use super::events::Event;
 use super::http_client::LongRequest;
 use super::service_lists::is_own_name;
 
-/// An engine whose clock is behind sends what it has at once, and then keeps the stream open.
+/// How long to read past events. An engine whose clock is behind sends them at once, but then keeps the stream open.
 const EVENTS_TIMEOUT: Duration = Duration::from_secs(2);
-/// The engine keeps 256 events, and one can change both the image and the replicas.
+/// The maximum number of results. The engine stores 256 events, and each event can report both a new image and a new
+/// replica count.
 const MOST: usize = 512;
 
 impl Docker {
-    /// Returns the events until now, the oldest first, as far as the engine tells them in time.
+    /// Returns the past events that the manager still has, oldest first. After an error or a timeout, returns the
+    /// events received so far.
     pub(crate) async fn remembered_events(&self) -> Vec<Observation> {
         let offset = self.clock_offset();
         let until = offset.to_swarm(self.clock().now()).millis();
-        // The events of all kinds share one memory, so the oldest of any says how far that reaches.
+        // Do not filter by type. All types share one buffer, so the oldest event of any type shows how far back the
+        // history reaches.
         let query = format!("since=1&until={}.{:03}000000", until / 1000, until % 1000);
         let mut found = Vec::new();
         let mut returns = Vec::new();
         let (mut oldest, mut left) = (None, BTreeMap::new());
         let read = async {
-            // Over SSH, the observer and a log may hold all turns for streams without an end.
+            // Over SSH, the cluster watch and a followed log may hold all permits for endless streams, so use a slow
+            // request's permit.
             let Ok(mut stream) = self.open_events(&query, LongRequest::Slow).await else { return };
             while found.len() + returns.len() < MOST
                 && let Some(Ok(event)) = stream.next().await

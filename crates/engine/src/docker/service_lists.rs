@@ -1,4 +1,4 @@
-//! Lists of services. They are read again and again, but an entry whose text is the same as before is not decoded again.
+//! Lists services. The list is polled often, so an entry is decoded again only if its JSON has changed.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
@@ -15,47 +15,46 @@ use super::service_update::ServiceRevision;
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
 use crate::lock;
 
-/// What is read here, for the messages of errors.
 const SERVICES: &str = "reading the services";
-/// The number of services from which a second thread is worth its start.
+/// From this number of services on, decoding is faster with a second thread.
 const LONG: usize = 100;
 
-/// The ids of services by a hash of what was read of them last.
+/// Maps a hash of each service's last JSON to the service's id, so that unchanged services are not decoded again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KnownServices(Arc<Mutex<HashMap<u64, ServiceId>>>);
 
-/// A list of services, compared with what was known of them.
+/// A list of services that has details only for the services that changed since the previous list.
 pub(crate) struct ServiceList {
-    /// The ids of all that can be understood.
+    /// The ids of all services that could be decoded, whether they changed or not.
     pub(crate) ids: BTreeSet<ServiceId>,
-    /// Those that are new or have changed.
+    /// The services that are new or have changed since the previous list.
     pub(crate) changed: ApiListing<Service>,
 }
 
 impl KnownServices {
-    /// Makes the next list return all services again.
+    /// Forgets all services, so that the next list reports every service as changed.
     pub(crate) fn clear(&self) {
         lock(&self.0).clear();
     }
 
-    /// Forgets all other services: one that is missing in a list must be read when it is back.
+    /// Forgets every service that is not in `ids`, so that a missing service is decoded again when it reappears.
     pub(crate) fn keep_only(&self, ids: &BTreeSet<ServiceId>) {
         lock(&self.0).retain(|_, id| ids.contains(id));
     }
 
-    /// Forgets services that were removed.
     pub(crate) fn forget(&self, ids: &[ServiceId]) {
         lock(&self.0).retain(|_, id| !ids.contains(id));
     }
 }
 
 impl Docker {
-    /// Lists all services with their task counts, or those with these ids; ids that no longer exist are left out.
+    /// Lists the services with `ids`, or all services if `ids` is `None`, including their task counts. Ids that no
+    /// longer exist are skipped.
     pub async fn services(&self, ids: Option<&[ServiceId]>) -> Result<Vec<Service>, DockerError> {
         Ok(self.list_services(ids).await?.items)
     }
 
-    /// Lists services like [`Docker::services`], and counts those that cannot be understood.
+    /// Lists services like [`Docker::services`], and also counts the entries that cannot be decoded.
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
         let (body, offset) = (self.get_services(ids).await?, self.clock_offset());
         let mut list = listing(SERVICES, &body, |raw| json_decoder::service(raw, offset))?;
@@ -71,7 +70,8 @@ impl Docker {
         services.retain(|service| !is_own(service));
     }
 
-    /// Reads the services that pass some filters, with their specs.
+    /// Lists the services that match the Docker filters in `wanted`, with their full specs. pinnace's own services are
+    /// left out.
     pub(super) async fn specs(&self, wanted: &[(&str, &[&str])]) -> Result<Vec<ServiceRevision>, DockerError> {
         Ok(self.spec_listing(wanted).await?.items.into_iter().filter(|now| !is_own(&now.service)).collect())
     }
@@ -88,10 +88,11 @@ impl Docker {
         Ok(self.specs_of(group).await?.into_iter().map(|now| now.service).collect())
     }
 
-    /// Returns the repository from which pgEdge's control plane takes its images, if its service names a mirror.
+    /// Returns the image repository that pgEdge's control plane is configured to use, or `None` if its service sets no
+    /// mirror.
     pub(crate) async fn pgedge_mirror(&self) -> Result<Option<String>, DockerError> {
         const VARIABLE: &str = "PGEDGE_DOCKER_SWARM__IMAGE_REPOSITORY_HOST=";
-        // No label marks the control plane, so the whole list is read only in a swarm that has a database.
+        // No label marks the control plane, so finding it takes the full list. Skip that in a swarm without a database.
         if self.specs(&[("label", &[DATABASE])]).await?.is_empty() {
             return Ok(None);
         }
@@ -113,7 +114,7 @@ impl Docker {
         Ok(found)
     }
 
-    /// Reads the text of such a list.
+    /// Returns the raw JSON list of the services with `ids`, or of all services, including their task counts.
     async fn get_services(&self, ids: Option<&[ServiceId]>) -> Result<Bytes, DockerError> {
         let path = match ids {
             None => "/services?status=true".to_owned(),
@@ -122,7 +123,8 @@ impl Docker {
         self.get_bytes(SERVICES, &path).await
     }
 
-    /// Lists all services or those with these ids like [`Docker::list_services`], and leaves out those that are known.
+    /// Lists services like [`Docker::list_services`], but decodes only the entries that differ from `known`. Updates
+    /// `known` for the next call.
     pub(crate) async fn list_changed_services(
         &self,
         ids: Option<&[ServiceId]>,
@@ -130,7 +132,7 @@ impl Docker {
     ) -> Result<ServiceList, DockerError> {
         let body = self.get_services(ids).await?;
         let is_whole = ids.is_none();
-        // The times of a service are on this machine's clock.
+        // The offset is part of the hash, because a decoded service has its times converted to this machine's clock.
         let offset = self.clock_offset();
         let mut known = lock(&known.0);
         let (mut ids, mut fresh) = (BTreeSet::new(), HashMap::new());
@@ -154,17 +156,20 @@ impl Docker {
     }
 }
 
-/// Returns whether a service is a job of pinnace or holds the key of the releases. No list shows those.
+/// True if the service is one of pinnace's helper jobs or holds the release key. These services are hidden from all
+/// lists.
 fn is_own(service: &Service) -> bool {
     super::jobs::is_job(service) || is_key_service(service)
 }
 
-/// Returns whether a name is that of a service which [`is_own`] hides. Events carry only the name of a service.
+/// True if `name` belongs to one of pinnace's own hidden services. Use this instead of [`is_own`] for events, which
+/// carry only a service's name.
 pub(super) fn is_own_name(name: &str) -> bool {
     super::jobs::is_job_name(name) || name == super::KEY_SERVICE
 }
 
-/// Converts entries in their order; a long list on two threads, because the first screen waits for it.
+/// Converts the entries, and keeps their order. A long list is split between two threads, because the console's first
+/// screen waits for the result.
 fn in_halves<E: Sync, T: Send>(entries: &[E], convert: impl Fn(&E) -> T + Sync) -> Vec<T> {
     let all = |entries: &[E]| entries.iter().map(&convert).collect::<Vec<T>>();
     if entries.len() < LONG {
@@ -174,7 +179,7 @@ fn in_halves<E: Sync, T: Send>(entries: &[E], convert: impl Fn(&E) -> T + Sync) 
     std::thread::scope(|scope| {
         let helper = std::thread::Builder::new().spawn_scoped(scope, || all(second));
         let mut converted = all(first);
-        // A machine in trouble may have no thread to give.
+        // An overloaded machine may fail to start the thread. Convert the second half here in that case.
         converted.extend(helper.ok().and_then(|helper| helper.join().ok()).unwrap_or_else(|| all(second)));
         converted
     })

@@ -1,12 +1,14 @@
-//! The only way to change a service: read its spec as raw text, splice the edits in, post it at the version that was
-//! read.
+//! Updates services. Every update reads the spec as raw JSON, splices the edits in, and posts the result at the version
+//! that was read.
 //!
-//! The engine replaces the whole spec, so the body is its own text, byte for byte except for the edits, at its own
-//! API version. A reply proves little: after every reply, also an error, read the service again and look at its
-//! edited places.
+//! Start at [`Docker::get_for_update`] and [`Docker::post`].
 //!
-//! The status code proves little too: the engine answers a version conflict with 500, and a write that was answered with 500
-//! may still be applied (moby/swarmkit).
+//! The engine replaces the whole spec. To lose no field, the request uses the engine's own API version, and the body is
+//! the engine's own text, byte for byte, except for the edits.
+//!
+//! The response does not prove what happened. The engine reports a version conflict with status 500, and a write that
+//! got status 500 may still be applied (moby/swarmkit). After every response, including an error, read the service
+//! again and check the edited fields.
 
 use std::fmt;
 
@@ -26,19 +28,20 @@ use super::json_decoder::ServiceJson;
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
 
-/// The state of a service with regard to a step's edits.
+/// Whether a step's edits have been applied to a spec.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SpecEditState {
-    /// Every edited place has its value from before the change.
+    /// Every edited field still has its value from before the step.
     Before,
-    /// Every edited place has its target value.
+    /// Every edited field has its target value.
     After,
-    /// A mixture or other values: another tool changed the service.
+    /// The edited fields have a mix of old and new values, or other values. Another tool has changed the spec.
     Diverged,
 }
 
 impl SpecEditState {
-    /// Returns the state of a spec with regard to edits. Edits whose two ends are equal count as [`SpecEditState::After`].
+    /// Checks whether `edits` have been applied to `spec`. An edit whose old and new values are equal counts as
+    /// [`SpecEditState::After`].
     pub(super) fn of(spec: &Value, edits: &[SpecEdit]) -> Self {
         let has = |edit: &SpecEdit, direction| spec.pointer(&edit.path) == splice::ends(edit, direction).1;
         let is_after = |edit: &SpecEdit| has(edit, Direction::Forward);
@@ -51,19 +54,20 @@ impl SpecEditState {
     }
 }
 
-/// A service at one version, read for an update, with its raw spec. The raw spec does not leave this module.
+/// A service as read for an update, at one version and with its raw spec. The raw spec does not leave the `docker`
+/// module.
 #[derive(Clone)]
 pub struct ServiceRevision {
     /// The parsed service, without task counts.
     pub service: Service,
-    /// The API version of the engine that it was read from.
+    /// The API version of the engine that returned the service.
     api: String,
-    /// The spec with the service's own update policy, as text and parsed.
+    /// The JSON text of the spec, with the service's own update policy. `spec` is the parsed form.
     pub(super) raw: String,
     pub(super) spec: Value,
-    /// The engine's text, if it has a temporary policy instead.
+    /// The spec as the engine has it, if that has a temporary update policy and therefore differs from `raw`.
     pub(super) paced: Option<String>,
-    /// The text of the engine's previous spec.
+    /// The JSON text of the service's `PreviousSpec`.
     pub(super) previous: Option<String>,
 }
 
@@ -88,20 +92,21 @@ impl ServiceRevision {
         })
     }
 
-    /// Returns the version index that a post would use.
+    /// Returns the version index that an update based on this revision sends.
     pub fn index(&self) -> u64 {
         self.service.index
     }
 
-    /// Returns the rest hash of the spec before these edits, whether the edited places are at their start or at
-    /// their target.
+    /// Hashes the untouched part of the spec as it was before `edits`, whether or not the edits have been applied.
     ///
-    /// Compare it with a plan's `rest`; this also works if an edit (such as `/UpdateConfig`) is part of that hash.
+    /// Compare the result with a plan's `rest`. This works even if an edit, such as one of `/UpdateConfig`, changes a
+    /// hashed field.
     pub(crate) fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
         spec_fields::rest_before(&self.spec, edits)
     }
 
-    /// Returns the state of the edited places. Edits whose two ends are equal count as [`SpecEditState::After`].
+    /// Checks whether `edits` have been applied to the service. An edit whose old and new values are equal counts as
+    /// [`SpecEditState::After`].
     pub fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
         SpecEditState::of(&self.spec, edits)
     }
@@ -109,26 +114,25 @@ impl ServiceRevision {
 
 #[derive(Clone, Debug)]
 pub enum UpdateCredentials {
-    /// Keep the credentials stored with the present spec.
+    /// Keep the registry credentials that are stored with the current spec.
     Stored,
-    /// Restore the credentials of the previous spec.
+    /// Restore the registry credentials of the previous spec.
     Previous,
-    /// Replace the stored credentials by these; the value of `X-Registry-Auth`.
+    /// Replace the stored registry credentials with this `X-Registry-Auth` header value.
     Operator(Redacted),
 }
 
-/// The engine's answer to an accepted post.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpdateReply {
-    /// The engine's warnings, cleaned.
+    /// The engine's warnings, sanitized for display.
     pub warnings: Vec<String>,
 }
 
 impl Docker {
-    /// Reads a service for an update.
+    /// Reads a service with the version index and raw spec that an update needs.
     ///
     /// # Errors
-    /// A fault if it cannot be read or does not exist ([`DockerError::is_not_found`]).
+    /// Fails if the service cannot be read or does not exist ([`DockerError::is_not_found`]).
     pub async fn get_for_update(&self, service_id: &ServiceId) -> Result<ServiceRevision, DockerError> {
         let what = format!("reading service {}", clean(service_id));
         let (body, api) = self.get_with_api(&what, &format!("/services/{}", encoded(service_id))).await?;
@@ -136,12 +140,12 @@ impl Docker {
             .ok_or_else(|| DockerError::bad(&what, "it is not a service"))
     }
 
-    /// Posts the spec that was read, with these edits applied, at the version that was read, never a newer one.
+    /// Applies `edits` to the revision's spec, and posts the result at the revision's version, never at a newer one.
     ///
     /// # Errors
-    /// [`DockerError::is_out_of_sequence`] if the version has moved. [`DockerError::BadAnswer`] if the spec does not hold the
-    /// values that the edits start from; nothing is sent then. After a fault that is not [`DockerError::is_final`] the
-    /// post may still be carried out, at any later time.
+    /// [`DockerError::is_out_of_sequence`] if the service has changed since it was read. [`DockerError::BadAnswer`] if
+    /// the spec lacks the values that the edits expect; nothing is sent in that case. Unless [`DockerError::is_final`]
+    /// is true, the update may still be applied at any later time.
     pub async fn post(
         &self,
         revision: &ServiceRevision,
@@ -155,17 +159,18 @@ impl Docker {
         self.post_body(&what, revision, body, auth, "").await
     }
 
-    /// Posts the unchanged spec at the version that was read: a fencing write.
+    /// Posts the spec unchanged, so that no pending update at the same version can succeed any more (a fencing write).
     ///
-    /// It restarts nothing but moves the version, so no other post at that version can succeed any more. Do not use
-    /// it for jobs, which may run again, or during a paused rollout, which any edit continues, unless that is the aim.
+    /// This restarts no tasks, and only advances the version index. However, it may run a job again, and it resumes a
+    /// paused update. Avoid it in those cases unless that is the aim.
     pub async fn post_as_read(&self, revision: &ServiceRevision) -> Result<UpdateReply, DockerError> {
         let what = format!("blocking a pending update of service {}", revision.service.name);
         let body = revision.paced.as_ref().unwrap_or(&revision.raw).clone();
         self.post_body(&what, revision, body, &UpdateCredentials::Stored, "").await
     }
 
-    /// `query` is added to that of the request.
+    /// Posts `body` as the service's new spec, at the revision's version. `query` is appended to the query string, for
+    /// example `&rollback=previous`.
     pub(super) async fn post_body(
         &self,
         what: &str,
@@ -193,7 +198,7 @@ impl Docker {
         let told = serde_json::from_slice::<UpdateJson>(&answer).ok().and_then(|told| told.warnings);
         Ok(UpdateReply { warnings: told.unwrap_or_default().iter().map(|warning| clean(warning)).collect() })
     }
-    /// Posts a whole spec at the API version of the engine that it was read from.
+    /// Posts a whole spec with `api`, the API version of the engine that the spec was read from.
     pub(super) async fn post_spec(
         &self,
         what: &str,
@@ -203,8 +208,8 @@ impl Docker {
         headers: &[(&'static str, String)],
     ) -> Result<Bytes, DockerError> {
         match self.write_at(api, what, &Method::POST, path, &Bytes::from(body), headers).await {
-            // Another engine answers now. An older one would silently drop what it does not know of this spec, so the
-            // object must be read from it first.
+            // A different engine has taken over the address. An older engine would silently drop the fields that it
+            // does not know, so the object must be read again first.
             Err(fault) if fault.is_unsupported_api() => {
                 self.ping().await?;
                 Err(DockerError::bad(what, "a different Docker daemon now answers at this address"))

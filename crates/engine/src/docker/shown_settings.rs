@@ -1,4 +1,4 @@
-//! The settings of a service whose values cannot be secret, so that pinnace may show what a deploy made of them.
+//! The service settings whose values cannot be secret, so that pinnace may show how a deploy changed them.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use serde_json::Value;
 
 use super::amounts::AMOUNTS;
 
-/// The path of a setting, and its name within its part. Of a command, only sizes and durations are shown.
+/// The settings whose values are safe to show, as pairs of path and label. The label is empty if the setting is a whole
+/// part of the spec.
 const PLAIN: [(&str, &str); 11] = [
     ("/TaskTemplate/Resources/Limits/Pids", "processes"),
     ("/TaskTemplate/ContainerSpec/Healthcheck/Retries", "retries"),
@@ -25,7 +26,7 @@ const PLAIN: [(&str, &str); 11] = [
     (CONSTRAINTS, ""),
 ];
 
-/// The same for the settings in nanoseconds.
+/// The durations that are safe to show, as pairs of path and label. The spec stores them in nanoseconds.
 const DURATIONS: [(&str, &str); 5] = [
     ("/TaskTemplate/ContainerSpec/Healthcheck/Interval", "interval"),
     ("/TaskTemplate/ContainerSpec/Healthcheck/Timeout", "timeout"),
@@ -37,7 +38,8 @@ const DURATIONS: [(&str, &str); 5] = [
 const COMMANDS: [&str; 2] = ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"];
 const UNITS: [&str; 13] = ["k", "kb", "kib", "m", "mb", "mib", "g", "gb", "gib", "ms", "s", "min", "h"];
 
-/// Lists the names and values of the settings that the part of a spec at `path` sets.
+/// Returns the label and value of each setting in `part` that is safe to show. `path` is the part's location in the
+/// spec. From a command, only sizes and durations are included.
 pub(super) fn of_part(path: &str, part: &Value) -> Vec<(String, String)> {
     let value = |setting: &str| part.pointer(setting.strip_prefix(path)?);
     let number = |setting: &str| value(setting)?.as_u64().filter(|number| *number > 0);
@@ -53,7 +55,8 @@ pub(super) fn of_part(path: &str, part: &Value) -> Vec<(String, String)> {
     amounts.chain(durations).chain(plain).map(|(name, value)| (name.to_owned(), value)).chain(options).collect()
 }
 
-/// Finds options such as `--maxmemory 256mb` and `shared_buffers=128MB` in a command line. Any other argument may be a password.
+/// Finds options with a size or duration in a command line, such as `--maxmemory 256mb` and `shared_buffers=128MB`. Any
+/// other argument may be a password.
 fn sized_options(command: &[String]) -> Vec<(String, String)> {
     let line = without_passwords(command).join(" ");
     let words: Vec<&str> = line.split_whitespace().collect();
@@ -69,7 +72,7 @@ fn sized_options(command: &[String]) -> Vec<(String, String)> {
     shown.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// `None` for a value that means "not set".
+/// Formats a setting for display. Returns `None` for a value that means "not set", such as 0 or false.
 fn text(value: &Value) -> Option<String> {
     let text = match value {
         Value::String(text) => clean(text),

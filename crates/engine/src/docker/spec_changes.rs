@@ -1,4 +1,4 @@
-//! The parts in which two canonical specs differ, with values only where those cannot be secret.
+//! Lists the parts in which two canonical specs differ. Values are included only where they cannot be secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +15,7 @@ use crate::docker::amounts::amount_at;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 
-/// The objects that a revision takes as one part, and whose members are worth a line each.
+/// The objects whose fields are reported as separate changes, although a revision treats all resources as one part.
 const OPENED: [&str; 3] =
     ["/TaskTemplate/Resources", "/TaskTemplate/Resources/Limits", "/TaskTemplate/Resources/Reservations"];
 
@@ -23,7 +23,7 @@ pub(in crate::docker) fn changes(from: &Value, to: &Value) -> Vec<PartChange> {
     let mut found = Vec::new();
     compare(from, to, "", &mut found);
     if found.iter().any(|change| change.key.path == IMAGE) {
-        // These follow from the image.
+        // The platforms and the stack's image label change with the image, so they are not listed separately.
         found.retain(|PartChange { key, .. }| {
             key.path != PLATFORMS && format!("{}/{}", key.path, key.name) != STACK_IMAGE_LABEL
         });
@@ -71,7 +71,8 @@ fn compare(from: &Value, to: &Value, path: &str, found: &mut Vec<PartChange>) {
     }
 }
 
-/// Unlike in a revision, the labels of tools count.
+/// Groups the entries of a list or map by name, or returns `None` for any other field. Unlike in a revision, the
+/// bookkeeping labels of tools are included.
 fn named<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
     if path == LABELS || path == CONTAINER_LABELS {
         return Some(entries(Some(value), "").into_iter().map(|((name, _), values)| (clean(name), values)).collect());
@@ -83,7 +84,8 @@ fn named<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Va
     named_entries(path, value)
 }
 
-/// Returns the name of a volume, a secret or a config; empty for a variable or a label.
+/// Returns the name of the volume, secret or config that an entry refers to. Returns an empty string for an environment
+/// variable or a label.
 fn source(entry: &Value) -> String {
     ["Source", "SecretName", "ConfigName", "Type"]
         .iter()

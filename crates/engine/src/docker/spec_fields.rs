@@ -1,6 +1,9 @@
-//! The parts of a service's spec that matter for updates: the places that we edit, and the hash of everything else.
+//! Separates the fields of a service spec that pinnace edits from everything else, and compares specs.
 //!
-//! Raw specs hold environments, and so passwords. They are handled here, and in the other modules of this folder.
+//! The *editable fields* are the image, the platforms and the force counter (`ForceUpdate`). The remainder of the spec
+//! is reduced to the *rest hash*, which shows whether anyone has changed another field.
+//!
+//! Raw specs contain environment variables, and therefore passwords. Only the modules in this folder handle them.
 
 use std::collections::BTreeMap;
 
@@ -14,9 +17,9 @@ use pinnace_core::text::sanitize::clean;
 use serde_json::{Map, Value};
 
 use super::shown_settings;
-/// Returns the places of a service's spec that an image update edits.
+/// Extracts the fields of a service spec that an image update edits.
 ///
-/// The image text is exact, not cleaned: it is compared with the engine's and posted to it.
+/// The image reference is not sanitized, because it is compared with the engine's and posted back.
 pub(super) fn editable_fields(spec: &Value) -> EditableFields {
     let image = spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap_or_default().to_owned();
     let template = spec.get("TaskTemplate");
@@ -32,12 +35,14 @@ pub(super) fn editable_fields(spec: &Value) -> EditableFields {
     }
 }
 
-/// Returns the places of a previous spec, without its update policy: that is not part of what ran.
+/// Extracts the editable fields of a previous spec. The update policy is left out, because it is not part of what the
+/// tasks ran.
 pub(super) fn previous_places(spec: &Value) -> EditableFields {
     EditableFields { update: None, ..editable_fields(spec) }
 }
 
-/// Returns the places of a task's spec from its parts; it has the structure of a service's `TaskTemplate`.
+/// Builds the editable fields from the image, `Placement` and `ForceUpdate` of a task template. The paths are those in
+/// a service spec.
 pub(super) fn editable_fields_of(image: String, placement: Option<Value>, force: Option<Value>) -> EditableFields {
     let platforms = match placement {
         Some(Value::Object(mut placement)) => {
@@ -52,21 +57,22 @@ pub(super) fn editable_fields_of(image: String, placement: Option<Value>, force:
 
 /// The hashes of a service's spec without its [`EditableFields`].
 pub(super) struct SpecHashes {
-    /// That of the whole spec.
     pub(super) rest: UntouchedHash,
-    /// That of the task template alone; see [`template_hash`].
+    /// The hash of only the task template; see [`template_hash`].
     pub(super) template: UntouchedHash,
 }
 
-/// Hashes a spec. What the hashes leave out is removed from it: a swarm may have thousands, and copies take time.
+/// Hashes a spec, and removes the fields that are not hashed from `spec`. Working on a copy would be too slow for
+/// thousands of services.
 pub(super) fn spec_hashes(spec: &mut Value) -> SpecHashes {
     let rest = rest_hash(spec);
     SpecHashes { rest, template: template_hash(spec.get_mut("TaskTemplate").unwrap_or(&mut Value::Null)) }
 }
 
-/// Hashes a spec without its [`EditableFields`], which are removed from it: the hash stays equal until another part is edited.
+/// Removes the [`EditableFields`] from a spec, and hashes the rest. The hash stays the same until another field is
+/// edited.
 ///
-/// A `Placement` that is empty without its platforms counts as absent, as an edit may create or leave an empty one.
+/// A `Placement` that has nothing but platforms counts as absent, because an edit may create or leave an empty one.
 fn rest_hash(spec: &mut Value) -> UntouchedHash {
     if let Some(Value::Object(template)) = spec.get_mut("TaskTemplate") {
         drop_places(template);
@@ -74,7 +80,7 @@ fn rest_hash(spec: &mut Value) -> UntouchedHash {
     UntouchedHash(sorted_hash(spec))
 }
 
-/// Hashes a node's spec without its availability and role: its name, its labels and whatever else it has.
+/// Hashes a node's spec except for its availability and role, which are the fields that pinnace edits.
 pub(super) fn node_rest_hash(spec: &Value) -> UntouchedHash {
     let mut spec = spec.clone();
     if let Value::Object(members) = &mut spec {
@@ -83,21 +89,20 @@ pub(super) fn node_rest_hash(spec: &Value) -> UntouchedHash {
     UntouchedHash(sorted_hash(&spec))
 }
 
-/// Hashes the task template alone, of a service or of a task's own spec. What the hash leaves out is removed from it.
+/// Hashes the task template of a service or task, and removes the fields that are not hashed from `template`.
 ///
-/// `Runtime` is left out: the engine writes it into a service's template but not into its tasks' (20.10.24 and
-/// 26.1).
+/// `Runtime` is not hashed, because the engine sets it in a service's template but not in its tasks (Docker 20.10.24
+/// and 26.1).
 pub(super) fn template_hash(template: &mut Value) -> UntouchedHash {
     strip(template);
     UntouchedHash(sorted_hash(template))
 }
 
-/// Returns a spec that has nothing but a task's template.
 pub(super) fn with_template(template: Value) -> Value {
     Map::from_iter([("TaskTemplate".to_owned(), template)]).into()
 }
 
-/// Removes from a template what its hash leaves out.
+/// Removes the fields that a template's hash ignores: the image, the platforms, `ForceUpdate` and `Runtime`.
 pub(super) fn strip(template: &mut Value) {
     if let Value::Object(template) = template {
         drop_places(template);
@@ -118,10 +123,11 @@ fn drop_places(template: &mut Map<String, Value>) {
     }
 }
 
-/// The objects whose members are parts of their own.
+/// The paths of the objects that are compared field by field, instead of as a whole.
 pub(super) const DEEP: [&str; 4] = ["", TEMPLATE, PLACEMENT, "/TaskTemplate/ContainerSpec"];
 
-/// The parts that are lists or objects of named entries, each with the member of an entry that names it.
+/// The lists and maps whose entries are compared by name, each with the field that holds an entry's name. The field is
+/// empty for labels and environment variables.
 const NAMED: [(&str, &str); 6] = [
     ("/Labels", ""),
     ("/TaskTemplate/ContainerSpec/Labels", ""),
@@ -131,8 +137,8 @@ const NAMED: [(&str, &str); 6] = [
     ("/TaskTemplate/ContainerSpec/Configs", "ConfigName"),
 ];
 
-/// Lists the differences of two specs outside their [`EditableFields`], as paths down to the members of the container's
-/// spec. The order of named entries does not matter: `docker service update` writes variables in any order.
+/// Lists the differences between two specs outside their [`EditableFields`], down to the fields of `ContainerSpec`. The
+/// order of named entries is ignored, because `docker service update` writes environment variables in any order.
 pub(super) fn differences(spec: &Value, previous: &Value) -> Vec<SpecDifference> {
     let mut found = Vec::new();
     compare(Some(spec), Some(previous), "", &mut found);
@@ -158,7 +164,7 @@ fn compare(one: Option<&Value>, other: Option<&Value>, path: &str, found: &mut V
     }
 }
 
-/// Returns whether two values mean the same: clients write an empty list or object where others write none.
+/// True if two values are equivalent. Some clients write an empty list or object where others omit the field.
 fn is_same(one: Option<&Value>, other: Option<&Value>) -> bool {
     match (one, other) {
         (Some(Value::Object(one)), Some(Value::Object(other))) => {
@@ -177,7 +183,8 @@ pub(super) fn is_empty(value: Option<&Value>) -> bool {
     }
 }
 
-/// Describes a part that differs; `None` if only the order of its entries does, or if a count was written out.
+/// Describes how two values at `path` differ. Returns `None` if only the order of entries differs, or if one spec
+/// merely spells out the default replica count.
 fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<SpecDifference> {
     if path == "/Mode" {
         let (after, before) = (replicas(one), replicas(other));
@@ -209,7 +216,7 @@ fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<
     Some(SpecDifference { names, ..SpecDifference::of(path) })
 }
 
-/// Returns the number of replicas in the mode of a service; `None` if it has another mode.
+/// Returns the replica count from a spec's `Mode`, or `None` if the service is not replicated.
 fn replicas(mode: Option<&Value>) -> Option<u64> {
     match mode?.get("Replicated")?.get("Replicas") {
         None | Some(Value::Null) => Some(1),
@@ -217,7 +224,8 @@ fn replicas(mode: Option<&Value>) -> Option<u64> {
     }
 }
 
-/// Entries by their names; the second part of the key is false if that is not known to be a name.
+/// The entries of a list or map, grouped by name. The boolean is false if the key is not really a name and must not be
+/// shown, as for an environment entry without `=`.
 pub(super) type Entries<'a> = BTreeMap<(&'a str, bool), Vec<&'a Value>>;
 
 pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a> {
@@ -229,7 +237,7 @@ pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a>
         Some(Value::Array(list)) => {
             for one in list {
                 let name = match one.as_str() {
-                    // A text without a value may be anything, also the rest of a secret.
+                    // An entry without `=` could be anything, including the remainder of a secret.
                     Some(text) => text.split_once('=').map_or((text, false), |(name, _)| (name, true)),
                     None => (one.get(member).and_then(Value::as_str).unwrap_or_default(), true),
                 };
@@ -241,7 +249,7 @@ pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a>
     entries
 }
 
-/// Returns the rest hash of the spec before these edits, whether or not they have been applied to it.
+/// Hashes the untouched part of a spec as it was before `edits`, whether or not the edits have been applied.
 pub(super) fn rest_before(spec: &Value, edits: &[SpecEdit]) -> UntouchedHash {
     let mut spec = spec.clone();
     for edit in edits {
@@ -349,7 +357,8 @@ mod tests {
         }
     }
 
-    /// Edits every captured spec and reverts it: the result is the same text, and only the edits change it.
+    /// Edits and reverts every captured spec. The edit must change nothing else, and reverting must restore the exact
+    /// text.
     #[test]
     fn captures_there_and_back() {
         let specs = specs();

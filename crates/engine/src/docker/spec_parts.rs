@@ -1,4 +1,8 @@
-//! The parts of a spec: how it is cut into them, and how those of another spec are put in their place.
+//! Splits a spec into parts, and copies parts from one spec to another.
+//!
+//! A *part* is the unit that a rollback can restore on its own: one environment variable, label, mount, secret or
+//! config, or one other field such as the health check. Outside the `docker` module, a part has a fingerprint instead
+//! of its value.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +23,7 @@ pub(super) const SECRETS: &str = "/TaskTemplate/ContainerSpec/Secrets";
 pub(super) const CONFIGS: &str = "/TaskTemplate/ContainerSpec/Configs";
 pub(super) const NETWORKS: &str = "/TaskTemplate/Networks";
 
-/// Lists the parts of a task template from which the editable fields were stripped.
+/// Splits a task template into parts, sorted by key. The editable fields must already have been removed.
 pub(super) fn of_template(template: &Value) -> Vec<SpecPart> {
     let mut parts = Vec::new();
     add_parts(template, TEMPLATE, &mut parts);
@@ -27,10 +31,10 @@ pub(super) fn of_template(template: &Value) -> Vec<SpecPart> {
     parts
 }
 
-/// Lists the parts of a service's spec of which its tasks keep no copy.
+/// Lists the parts of a service spec that its tasks do not store: the published ports and the service labels.
 pub(super) fn outer(spec: &Value) -> Vec<SpecPart> {
     let mut parts = Vec::new();
-    // The engine's default, which some clients write out.
+    // Some clients spell out the default endpoint. Treat that as absent.
     let is_default = |ports: &&Value| is_zero(&ports["Ports"]) && ports["Mode"] != "dnsrr";
     for (path, value) in
         [(PORTS, spec.pointer(PORTS).filter(|ports| !is_default(ports))), (LABELS, spec.pointer(LABELS))]
@@ -63,7 +67,8 @@ fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
     }
 }
 
-/// Groups the entries of a field by their names; `None` if the field is one part.
+/// Groups labels, environment variables, mounts, secrets or configs by name. Returns `None` for any other field, which
+/// is not split by name.
 pub(super) fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
     let mut named: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
     match path {
@@ -84,17 +89,17 @@ pub(super) fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap
     Some(named)
 }
 
-/// Returns the name of a variable, or the place in the container of a mount, secret or config: a new version of a secret takes the
-/// place of the old one.
+/// Returns the name of an environment variable, or the target of a mount, secret or config. Using the target makes a
+/// new version of a secret replace the old version.
 fn entry_name(entry: &Value) -> String {
     match entry.as_str() {
-        // A text without a value may be anything, also the rest of a secret.
+        // An entry without `=` could be anything, including the remainder of a secret.
         Some(variable) => variable.split_once('=').map(|(name, _)| clean(name)).unwrap_or_default(),
         None => text(entry, "/Target") + &text(entry, "/File/Name"),
     }
 }
 
-/// Returns the cleaned text at a path; empty if there is none.
+/// Returns the sanitized string at `path`, or an empty string if there is none.
 fn text(value: &Value, path: &str) -> String {
     value.pointer(path).and_then(Value::as_str).map(clean).unwrap_or_default()
 }
@@ -126,7 +131,7 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
     }
 }
 
-/// Returns a value without the members that the engine takes as absent.
+/// Removes empty and zero fields recursively, because the engine treats them as absent.
 pub(super) fn meaning(value: &Value) -> Value {
     match value {
         Value::Object(members) => members
@@ -139,7 +144,7 @@ pub(super) fn meaning(value: &Value) -> Value {
     }
 }
 
-/// Returns whether a value is empty, or the zero of its type, which the engine writes for what a client left out.
+/// True if the value is empty, false or 0. The engine writes such values for fields that a client omitted.
 fn is_zero(value: &Value) -> bool {
     match value {
         Value::Object(members) => members.values().all(is_zero),
@@ -147,13 +152,13 @@ fn is_zero(value: &Value) -> bool {
     }
 }
 
-/// Returns the values of a part in a spec; empty if the spec lacks it.
+/// Returns the values of the part `key` in a spec, or an empty list if the spec lacks the part.
 pub(super) fn values<'a>(spec: &'a Value, key: &PartKey) -> Vec<&'a Value> {
     let Some(field) = spec.pointer(&key.path) else { return Vec::new() };
     named_entries(&key.path, field).map_or_else(|| vec![field], |mut named| named.remove(&key.name).unwrap_or_default())
 }
 
-/// Gives a spec one part as another spec has it, or removes the part if that lacks it.
+/// Copies the part `key` from `source` to `spec`. If `source` lacks the part, removes it from `spec`.
 pub(super) fn copy_part(spec: &mut Value, source: &Value, key: &PartKey) {
     let (own, earlier) = (spec.pointer(&key.path), source.pointer(&key.path));
     let field = match key.path.as_str() {
@@ -176,7 +181,7 @@ pub(super) fn copy_part(spec: &mut Value, source: &Value, key: &PartKey) {
     set(spec, &key.path, field);
 }
 
-/// Sets the value at a path and creates its parents, or removes it.
+/// Sets the field at `path`, and creates missing parents. If `value` is `None`, removes the field.
 pub(super) fn set(spec: &mut Value, path: &str, value: Option<Value>) {
     let Some((parents, key)) = path.rsplit_once('/') else { return };
     let Some(value) = value else {
@@ -203,7 +208,7 @@ mod tests {
         json!({ "ContainerSpec": container })
     }
 
-    /// The journal stores this hash.
+    /// The journal stores this hash, so it must never change.
     #[test]
     fn the_hash_of_parts_stays() {
         let parts = of_template(&template(

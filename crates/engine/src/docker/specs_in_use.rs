@@ -1,11 +1,13 @@
-//! All specs that something may run or return to. A clean-up removes only what none of them names.
+//! Collects every spec that is running or could be rolled back to. A clean-up may remove only what none of these specs
+//! refers to.
 
 use pinnace_core::journal::ReleaseFault;
 use serde_json::Value;
 
 use super::{Docker, DockerError};
 
-/// Why not all of them are known. What cannot be read may need anything.
+/// Why the list of specs in use is incomplete. An unreadable spec could refer to anything, so nothing may be cleaned
+/// up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UnreadSpecs {
     #[error("a service cannot be read")]
@@ -15,7 +17,8 @@ pub enum UnreadSpecs {
 }
 
 impl Docker {
-    /// Lists the present and previous specs of all services, and those in releases.
+    /// Lists the current and previous specs of all services, and the specs in all releases. The inner error means that
+    /// at least one spec is unreadable.
     pub(super) async fn specs_in_use(&self) -> Result<Result<Vec<Value>, UnreadSpecs>, DockerError> {
         let services = self.spec_listing(&[]).await?;
         if services.unreadable > 0 {

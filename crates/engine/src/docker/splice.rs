@@ -1,4 +1,4 @@
-//! Edits in a spec's own text: all other bytes stay exactly as the engine wrote them.
+//! Edits a spec in its JSON text. All other bytes stay exactly as the engine wrote them.
 
 use pinnace_core::plan::{Direction, SpecEdit};
 use serde::Deserialize;
@@ -8,25 +8,24 @@ use serde_json::value::RawValue;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum SpliceError {
-    /// The text is not a JSON object.
     #[error("the spec cannot be read: {0}")]
     Unreadable(String),
-    /// The path's parent is absent, or not an object.
+    /// The parent of the edited field is absent, or is not an object.
     #[error("the spec has no parent object for {0}")]
     NoParent(String),
-    /// The present value is not the value that the edit expects.
+    /// The field's current value is not the value that the edit expects.
     #[error("the spec has a different value at {0} than the plan expects")]
     Unexpected(String),
 }
 
-/// Applies all edits to the text: `To` their targets, or `Back` to the values before.
+/// Applies `edits` to the JSON text of a spec, or reverts them if `direction` is `Back`.
 ///
-/// The values that the edits start from must match, so that no unseen value is overwritten.
+/// Each field must have the value that its edit starts from, so that an unexpected value is never overwritten.
 pub(super) fn splice(raw: &str, edits: &[SpecEdit], direction: Direction) -> Result<String, SpliceError> {
     let mut text = raw.to_owned();
     for edit in edits {
         let (from, to) = ends(edit, direction);
-        // After a rollback the field has its new value already.
+        // A `kept` edit survives a rollback, so the field may have its new value already.
         let is_there = || splice_one(&text, &edit.path, to, to).is_ok();
         if edit.kept && (direction == Direction::Back || is_there()) {
             continue;
@@ -36,7 +35,7 @@ pub(super) fn splice(raw: &str, edits: &[SpecEdit], direction: Direction) -> Res
     Ok(text)
 }
 
-/// Returns the expected and the new value of an edit in this direction.
+/// Returns the value that an edit expects and the value that it writes. The two are swapped for `Direction::Back`.
 pub(super) fn ends(edit: &SpecEdit, direction: Direction) -> (Option<&Value>, Option<&Value>) {
     match direction {
         Direction::Forward => (edit.before.as_ref(), edit.after.as_ref()),
@@ -60,7 +59,8 @@ fn splice_one(text: &str, path: &str, from: Option<&Value>, to: Option<&Value>) 
             let (end, comma) = members.0.last().map_or((start + 1, ""), |(_, last)| (span(text, last).end, ","));
             (end..end, format!("{comma}{}:{to}", Value::from(key)))
         }
-        // A member goes with one comma: the first with that behind it, any other with that before it.
+        // Remove one comma together with the field: the following comma for the first field, and the preceding comma
+        // for any other.
         (Some(0), None) => {
             let end = span(text, members.0[0].1).end;
             let comma = if members.0.len() > 1 { text[end..].find(',').map_or(0, |comma| comma + 1) } else { 0 };
@@ -71,7 +71,7 @@ fn splice_one(text: &str, path: &str, from: Option<&Value>, to: Option<&Value>) 
     Ok([&text[..range.start], &new, &text[range.end..]].concat())
 }
 
-/// Returns the object at a JSON pointer: the offset of its opening brace, and its members.
+/// Finds the object at the JSON pointer `parent`. Returns the offset of its opening brace, and its fields.
 fn descend<'a>(text: &'a str, parent: &str, path: &str) -> Result<(usize, ObjectMembers<'a>), SpliceError> {
     let read = |raw: &'a str| serde_json::from_str::<ObjectMembers<'a>>(raw);
     let mut start = text.len() - text.trim_start().len();
@@ -90,13 +90,13 @@ pub(super) fn unescaped(segment: &str) -> String {
     segment.replace("~1", "/").replace("~0", "~")
 }
 
-/// Returns the range of a borrowed part within its text.
+/// Returns the byte range of `part` within `text`. `part` must be borrowed from `text`.
 fn span(text: &str, part: &RawValue) -> std::ops::Range<usize> {
     let start = part.get().as_ptr().addr() - text.as_ptr().addr();
     start..start + part.get().len()
 }
 
-/// The members of an object in their order, with their values as raw text.
+/// The fields of a JSON object in their original order, with unparsed values.
 struct ObjectMembers<'a>(Vec<(String, &'a RawValue)>);
 
 impl<'de> Deserialize<'de> for ObjectMembers<'de> {

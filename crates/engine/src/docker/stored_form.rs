@@ -1,4 +1,7 @@
-//! What the engine makes of a posted spec, and the form in which two specs are equal if they mean the same.
+//! Normalizes service specs.
+//!
+//! `as_stored` predicts how the engine changes a posted spec when it stores it. `canonical` returns a form in which
+//! equivalent specs are equal.
 
 use pinnace_core::swarm::PLATFORMS;
 use serde_json::{Value, json};
@@ -6,7 +9,7 @@ use serde_json::{Value, json};
 use crate::docker::client::is_older;
 use crate::docker::spec_parts::{CONFIGS, ENVIRONMENT, NETWORKS, SECRETS};
 
-/// What the engine fills in: in which objects, which member, and its value.
+/// The defaults that the engine fills in, as the object's path, the field and the default value.
 const DEFAULTS: [(&str, &str, &str); 11] = [
     ("/TaskTemplate", "Runtime", "container"),
     ("/TaskTemplate/ContainerSpec", "Isolation", "default"),
@@ -21,11 +24,13 @@ const DEFAULTS: [(&str, &str, &str); 11] = [
     ("/EndpointSpec/Ports", "PublishMode", "ingress"),
 ];
 
-/// The members in which the engine accepts any word. It knows these words in upper and lower case, and takes the default for the rest.
+/// The fields for which the engine accepts any string, each with the values that it recognizes in any letter case.
+/// Other values become the default.
 const LENIENT: [(&str, &[&str]); 3] =
     [("Isolation", &["process", "hyperv"]), ("Protocol", &["udp", "sctp"]), ("PublishMode", &["host"])];
 
-/// What the engine drops silently, each with the API version from which it is kept, if there is one.
+/// The fields that the engine drops silently, as the object's path, the field and the first API version that keeps the
+/// field. `None` means that no version keeps it.
 const DROPPED: [(&str, &str, Option<&str>); 7] = [
     ("/TaskTemplate/ContainerSpec/Mounts", "Consistency", None),
     ("/TaskTemplate/ContainerSpec/Mounts", "ImageOptions", None),
@@ -36,7 +41,8 @@ const DROPPED: [(&str, &str, Option<&str>); 7] = [
     ("/TaskTemplate/Resources", "MemorySwappiness", Some("1.52")),
 ];
 
-/// The members whose zero is not the same as their absence, and those whose content is the user's own.
+/// The fields whose zero values must be kept when a spec is normalized, because zero differs from absent or because the
+/// content is user-defined.
 const EXACT: [&str; 11] = [
     "Init",
     "StopGracePeriod",
@@ -51,13 +57,13 @@ const EXACT: [&str; 11] = [
     "Runtime",
 ];
 
-/// The lists that refer to something by its id, each with the member that has it.
+/// The paths of the lists that refer to networks, secrets and configs, each with the field that holds the id.
 pub(super) const REFERENCES: [(&str, &str); 3] = [(NETWORKS, "Target"), (SECRETS, "SecretID"), (CONFIGS, "ConfigID")];
 
-/// Its member `Config` repeats the id of one of the configs.
+/// The path of the credential spec, whose `Config` field repeats the id of one of the service's configs.
 pub(super) const CREDENTIALS: &str = "/TaskTemplate/ContainerSpec/Privileges/CredentialSpec";
 
-/// Returns the objects at a path, which leads through all entries of a list.
+/// Returns all objects at `path`. Where the path passes through a list, every entry is followed.
 pub(super) fn objects<'a>(spec: &'a mut Value, path: &str) -> Vec<&'a mut Value> {
     let mut found = vec![spec];
     for key in path.split('/').skip(1) {
@@ -70,7 +76,8 @@ pub(super) fn objects<'a>(spec: &'a mut Value, path: &str) -> Vec<&'a mut Value>
     found
 }
 
-/// Turns a posted spec into the one that an engine with this API version stores.
+/// Changes a spec as an engine with API version `api` does when storing it: fills in the defaults, and drops
+/// unsupported fields.
 pub(super) fn as_stored(spec: &mut Value, api: &str) {
     fill_in(spec);
     for (path, member, _) in DROPPED.iter().filter(|(.., since)| since.is_none_or(|since| is_older(api, since))) {
@@ -105,7 +112,8 @@ fn fill(spec: &mut Value, path: &str, member: &str, default: &Value) {
     }
 }
 
-/// Returns a spec without what clients write differently: empty values, and the order of what has none.
+/// Normalizes a spec so that equivalent specs compare equal. Fills in defaults, removes empty values, and sorts the
+/// lists whose order does not matter.
 pub(in crate::docker) fn canonical(spec: &Value) -> Value {
     let mut spec = spec.clone();
     fill_in(&mut spec);
@@ -115,7 +123,7 @@ pub(in crate::docker) fn canonical(spec: &Value) -> Value {
     }
     prune(&mut spec);
     if let Some(Value::Array(variables)) = spec.pointer_mut(ENVIRONMENT) {
-        // Of two with one name, the later one counts.
+        // Sort stably and by name only, because the later of two variables with the same name wins.
         variables.sort_by_cached_key(|entry| entry.as_str().and_then(|text| text.split('=').next()).map(str::to_owned));
     }
     for path in [PLATFORMS, SECRETS, CONFIGS] {
@@ -146,7 +154,6 @@ fn prune(value: &mut Value) {
     }
 }
 
-/// Returns the ids of the networks, secrets and configs of a spec.
 pub(super) fn ids(spec: &Value) -> Vec<String> {
     let of = |(path, member): (&str, &'static str)| {
         spec.pointer(path)
@@ -158,7 +165,7 @@ pub(super) fn ids(spec: &Value) -> Vec<String> {
     REFERENCES.into_iter().flat_map(of).map(str::to_owned).collect()
 }
 
-/// Returns the canonical form without any ids but these.
+/// Returns the canonical form of a spec, with every network, secret and config id that is not in `known` set to null.
 pub(super) fn without_new_ids(spec: &Value, known: &[String]) -> Value {
     let mut spec = canonical(spec);
     for (path, member) in REFERENCES.into_iter().chain([(CREDENTIALS, "Config")]) {

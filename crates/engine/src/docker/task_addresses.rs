@@ -1,4 +1,4 @@
-//! Finds the tasks behind the numeric addresses in an error.
+//! Resolves the IP addresses in a task's error messages to the tasks that have those addresses.
 
 use std::net::Ipv4Addr;
 
@@ -40,7 +40,8 @@ impl AttachedTask {
 }
 
 impl Docker {
-    /// Fills in the owners of the addresses in a task's networks. If the tasks cannot be listed, they stay unknown.
+    /// Looks up which services own the IP addresses that a task's errors mention, and records the owners in `all`. If
+    /// the tasks cannot be listed, the owners stay unknown.
     pub(super) async fn find_owners(&self, task: &Value, mut all: Vec<&mut LastWords>) {
         let own = AttachedTask::deserialize(task).unwrap_or_default();
         let is_inner = |ip: &Ipv4Addr| own.addresses().any(|subnet| subnet.contains(ip));

@@ -1,19 +1,20 @@
-//! The health check of a task, from its spec and from its container.
+//! Reads a task's health check and its last result, from the task's spec and its container.
 
 use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::client::{Docker, encoded};
 
-/// What the engine says about the health check of a task. It has the values of variables, so it is neither logged nor kept.
+/// A task's health check and its last result. This includes the values of environment variables, so it must not be
+/// logged or stored.
 pub(crate) struct TaskHealth {
     pub image: String,
-    /// The kind of the check and its words; empty if none is known.
+    /// The health check in Docker's `Test` format, such as `["CMD", "curl", "localhost"]`. Empty if no check is known.
     pub test: Vec<String>,
-    /// The exit code and the output of its last run, or why they are not known.
+    /// The exit code and output of the health check's last run, or the reason why they are unknown.
     pub last: Result<(i64, String), String>,
     pub variables: Vec<String>,
-    /// The task's own command, with its arguments.
+    /// The command and arguments of the task itself, not of its health check.
     pub command: Vec<String>,
 }
 
@@ -47,7 +48,8 @@ impl Docker {
         }
     }
 
-    /// Reads the container of a task from the connected engine, or else from that of its node.
+    /// Inspects a task's container on the connected engine. If that fails and `node_host` is set, tries the engine of
+    /// the task's node.
     pub(super) async fn container_of(&self, task: &Value, id: &str) -> Result<Value, String> {
         let here = self.container(id).await;
         let (Err(_), Some(node)) = (&here, task["NodeID"].as_str()) else { return here };

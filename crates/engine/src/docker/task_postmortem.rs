@@ -1,4 +1,5 @@
-//! What a task left behind: its log, and on the connected node its container and its volumes.
+//! Collects evidence about why a task failed: its log and, if its node can be reached, the state of its container and
+//! volumes.
 
 use std::collections::BTreeMap;
 
@@ -19,11 +20,14 @@ use super::error::DockerError;
 use super::task_health::words;
 use pinnace_core::text::masked_lines;
 
-/// The lines that are read of a log: more if a stack trace fills the first, as that of a Go program does, or to find its first error.
+/// How many log lines to read in the first and the second attempt. The second attempt is for a long stack trace, as Go
+/// programs print, or for finding the first error.
 const LINES: [u32; 2] = [200, 5000];
 
 impl Docker {
-    /// `log` reads so many of the task's last lines. Without its spec they could not be masked, and are not read.
+    /// Collects evidence about why task `id` failed. `log(n)` must return the task's last `n` log lines.
+    ///
+    /// The log is not read if the task's spec is unavailable, because secrets in the log could not be masked.
     pub(crate) async fn postmortem<F>(&self, id: &str, log: impl Fn(u32) -> F) -> Postmortem
     where
         F: Future<Output = Result<Vec<LogEntry>, DockerError>>,
@@ -43,7 +47,7 @@ impl Docker {
             starts: ServerStarts::default(),
         };
         let container = status["ContainerStatus"]["ContainerID"].as_str().filter(|id| !id.is_empty());
-        // A program that obeys the stop after a failed health check ends without an error.
+        // A program that shuts down cleanly after a failed health check exits without an error.
         let may_be_unhealthy = Reason::of(status["Err"].as_str().unwrap_or_default()) == Reason::Unhealthy
             || status["Message"] == "starting";
         for lines in container.into_iter().flat_map(|_| LINES) {
@@ -59,7 +63,7 @@ impl Docker {
             let quoted = found.last_words.iter_mut().flatten().chain(&mut found.first_error).collect();
             self.find_owners(&task, quoted).await;
             if let Some(id) = container {
-                // Only a kill is worth a login to another node.
+                // Connect to another node only if the container was killed, which may mean that it ran out of memory.
                 let was_killed = status["ContainerStatus"]["ExitCode"] == 137;
                 let container = if was_killed { self.container_of(&task, id).await } else { self.container(id).await };
                 found.was_out_of_memory = container.ok().and_then(|it| it["State"]["OOMKilled"].as_bool());
@@ -69,7 +73,8 @@ impl Docker {
         found
     }
 
-    /// Returns the counts of a running task with its errors in words. `count` gets its variables and its command, to mask those.
+    /// Builds a running task's log activity with example error messages, and resolves the IP addresses in them. `count`
+    /// receives the task's environment variables and command, so that it can mask their values.
     pub(crate) async fn quote(
         &self,
         id: &str,
@@ -92,7 +97,7 @@ impl Docker {
                 mount["Source"].as_str().unwrap_or_default(),
                 options(&mount["VolumeOptions"]["DriverConfig"]["Options"]),
             );
-            // A spec without options takes the volume as it is.
+            // A mount without options accepts the existing volume as it is.
             if name.is_empty() || wanted.is_empty() {
                 continue;
             }
@@ -111,10 +116,11 @@ impl Docker {
     }
 }
 
-/// Returns whether the error of a mount, `mount DEVICE:TARGET, data: addr=…`, has another device or server than the options.
+/// True if a mount error (`mount DEVICE:TARGET, data: addr=…`) shows a different device or server than the volume
+/// options in the spec.
 fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
     let server = options.get("o").and_then(|all| all.split(',').find_map(|option| option.strip_prefix("addr=")));
-    // The engine puts an address in the place of a name.
+    // The engine replaces a host name with its IP address, so only IP addresses can be compared.
     let server = server.filter(|server| server.parse::<std::net::IpAddr>().is_ok() && error.contains("addr="));
     error.contains("failed to mount local volume")
         && (options.get("device").is_some_and(|device| !error.contains(&format!("{device}:")))
@@ -122,19 +128,21 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
 }
 
 impl ServiceRevision {
-    /// Masks lines from the log of one of its tasks.
+    /// Masks the secrets from this service's environment variables and command in log lines.
     pub(crate) fn masked(&self, lines: &[String]) -> Vec<String> {
         let (variables, command) = to_mask(&self.spec["TaskTemplate"]["ContainerSpec"]);
         masked_lines(lines, &variables, &command)
     }
 }
 
-/// Returns the variables and the command in the spec of a container, whose values its log may repeat.
+/// Returns a container spec's environment variables and its command words, including the health check. A log may repeat
+/// secrets from either.
 fn to_mask(spec: &Value) -> (Vec<String>, Vec<String>) {
     (words(&spec["Env"]), [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat())
 }
 
-/// Takes in the answer to a request for so many lines. Returns whether errors may be above them.
+/// Analyzes `log`, the last `asked` lines of a task, and stores the results in `found`. Returns true if earlier lines
+/// should be read too.
 fn add_log(
     found: &mut Postmortem,
     log: &[LogEntry],

@@ -10,11 +10,12 @@ use crate::http::{Trust, client_config, read_certificates, read_identity};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CertificatePaths {
-    /// The authority that signed the engine's certificate; the system's roots if `None`.
+    /// The CA certificate that the engine's certificate is verified against. `None` uses the system's root
+    /// certificates.
     pub ca: Option<PathBuf>,
     pub cert: Option<PathBuf>,
     pub key: Option<PathBuf>,
-    /// Set when the engine's certificate is not verified (`SkipTLSVerify` of a context).
+    /// True to accept the engine's certificate without verifying it, as with `SkipTLSVerify` in a Docker context.
     pub skip_verify: bool,
 }
 
@@ -25,12 +26,12 @@ impl CertificatePaths {
         Self { ca: there("ca.pem"), cert: there("cert.pem"), key: there("key.pem"), skip_verify: false }
     }
 
-    /// Returns whether a context with these certificates uses TLS at all.
+    /// True if a Docker context with these settings uses TLS: it has a certificate or key, or skips verification.
     pub(crate) fn wants_tls(&self) -> bool {
         self.skip_verify || self.ca.is_some() || self.cert.is_some() || self.key.is_some()
     }
 
-    /// Loads the TLS settings for a connection.
+    /// Reads the certificate and key files, and builds the rustls configuration.
     ///
     /// # Errors
     /// [`DockerError::Endpoint`] if a file cannot be read or is not a certificate.

@@ -1,4 +1,4 @@
-//! The variables and limits of a service, read for an operator who may edit one.
+//! Reads what a hotfix can edit in a service: its environment variables, resource limits and placement constraints.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,11 @@ use super::service_update::ServiceRevision;
 use super::spec_parts::ENVIRONMENT;
 
 impl Docker {
-    /// Reads the variables and limits that a service has now, and the exact value of the variable to `reveal`.
+    /// Reads the names of a service's environment variables, its limits and its constraints. If `reveal` names a
+    /// variable, also returns that variable's exact value.
     ///
     /// # Errors
-    /// A fault if the service cannot be read.
+    /// Fails if the service cannot be read.
     pub async fn variables(
         &self,
         service: &ServiceId,
@@ -26,7 +27,8 @@ impl Docker {
     ) -> Result<(HotfixTargets, Option<Redacted>), DockerError> {
         let ServiceRevision { spec, service, .. } = self.get_for_update(service).await?;
         let entries = spec.pointer(ENVIRONMENT).and_then(Value::as_array).into_iter().flatten();
-        // An entry without `=` may be the rest of a secret. Of two with one name, the container gets the last.
+        // Skip entries without `=`, which may be the remainder of a secret. If a name occurs twice, the container gets
+        // the last value.
         let values: BTreeMap<_, _> = entries
             .filter_map(|entry| entry.as_str()?.split_once('='))
             .map(|(name, value)| (clean(name), value))

@@ -1,4 +1,5 @@
-//! The engines of other nodes, through a `node_host` that the user has set. Nobody is asked for a password.
+//! Connects to the engines of other nodes, through the address pattern in the `node_host` setting. These connections
+//! never prompt for a password.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -11,13 +12,14 @@ use super::{Docker, encoded};
 use crate::docker::endpoint::EndpointInputs;
 use crate::lock;
 
-/// The longest wait for a login and the first answer.
+/// The time limit for logging in to a node and receiving the first response.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
 
 #[derive(Default)]
 pub(super) struct NodeEngines {
     node_host: OnceLock<String>,
-    /// One caller at a time connects to a node, so that a refusal is met once.
+    /// The connection state of each node. The inner lock lets only one caller connect at a time, so that a refused
+    /// login is not repeated.
     known: Mutex<BTreeMap<NodeId, Arc<tokio::sync::Mutex<Reach>>>>,
 }
 
@@ -26,11 +28,13 @@ enum Reach {
     #[default]
     Untried,
     Open(Docker),
-    /// SSH is not tried again: repeated refusals can lock the user out of that machine.
+    /// The SSH connection failed for this reason. It is not retried, because repeated failures can lock the user out of
+    /// that machine.
     Refused(String),
 }
 
-/// Fills in `node_host`. A node reports its own name, which must not lead anywhere but to a host.
+/// Replaces `{hostname}` and `{address}` in `node_host`. A node reports these values itself, so anything other than a
+/// plain host name or IP address is rejected.
 fn address(node_host: &str, node: &Value) -> Result<String, String> {
     let mut address = node_host.to_owned();
     for (place, value) in [("{hostname}", &node["Description"]["Hostname"]), ("{address}", &node["Status"]["Addr"])] {
@@ -47,12 +51,13 @@ fn address(node_host: &str, node: &Value) -> Result<String, String> {
 }
 
 impl Docker {
-    /// Lets it read containers on other nodes.
+    /// Sets the address pattern, such as `ssh://{hostname}`, through which the client reaches containers on other
+    /// nodes. Only the first call has an effect.
     pub fn reach_nodes_at(&self, node_host: &str) {
         let _ = self.inner.node_engines.node_host.set(node_host.to_owned());
     }
 
-    /// Returns a read-only client for the engine of a node; `None` without a `node_host`.
+    /// Connects to the engine of another node in read-only mode. Returns `None` if `node_host` is not set.
     pub(in crate::docker) async fn engine_of(&self, node: &NodeId) -> Option<Result<Self, String>> {
         let node_host = self.inner.node_engines.node_host.get()?;
         let reach = Arc::clone(lock(&self.inner.node_engines.known).entry(node.clone()).or_default());
@@ -60,7 +65,8 @@ impl Docker {
         Some(Box::pin(self.connect(node_host, node, &mut reach)).await)
     }
 
-    /// Returns a client that may also write, for a backup or a prune. A `node_host` that leads to another node is refused.
+    /// Connects to the engine of another node with write access, for a backup or a prune. Returns `None` if `node_host`
+    /// is not set, and an error if it leads to the wrong node.
     pub async fn writing_engine_of(&self, node: &NodeId) -> Option<Result<Self, String>> {
         let reader = self.engine_of(node).await?;
         let checked = async {

@@ -1,4 +1,5 @@
-//! What the command and the health check of a spec say about its program. Their words may hold secrets, and are not kept.
+//! Infers from a spec's command and health check which kind of program the service runs. The arguments may contain
+//! secrets, so only the conclusions are kept.
 
 use pinnace_core::swarm::{Clustering, CommandSigns};
 use pinnace_core::text::sanitize::clean;
@@ -6,7 +7,7 @@ use serde_json::Value;
 
 use super::{list, member};
 
-/// The programs of database servers, and the words that the entrypoints of their images take for them.
+/// The commands that start a database server: program names, and the subcommands that the images' entrypoints accept.
 const SERVERS: [&str; 24] = [
     "postgres",
     "patroni",
@@ -52,7 +53,7 @@ const APP_SERVERS: [&str; 16] = [
     "uwsgi",
 ];
 const DUMPS: [&str; 5] = ["pg_dump", "pg_dumpall", "mysqldump", "mariadb-dump", "mongodump"];
-/// The words after which a shell takes the next one for a program.
+/// The words in a shell command that are followed by the name of a program.
 const STARTERS: [&str; 7] = ["-c", "-ec", "-ce", "exec", "&&", "&", "docker-entrypoint.sh"];
 
 pub(super) fn read(spec: &Value) -> CommandSigns {
@@ -64,7 +65,7 @@ pub(super) fn read(spec: &Value) -> CommandSigns {
     }
 }
 
-/// Returns the port of a local address that has a path of Patroni's.
+/// Returns the port if `word` is a local URL of Patroni's REST API, such as `http://localhost:8008/health`.
 fn patroni_port(word: &str) -> Option<u16> {
     let (_, rest) = ["localhost:", "127.0.0.1:"].iter().find_map(|host| word.split_once(host))?;
     let (port, path) = rest.split_once('/')?;
@@ -93,7 +94,7 @@ fn of_command(texts: &[&str]) -> CommandSigns {
         health_port: None,
         dumps: has(&DUMPS),
         starts_app_server: programs.clone().any(|word| APP_SERVERS.contains(&file_name(word))),
-        // An entrypoint hands options to its server.
+        // If the command starts with an option, the entrypoint passes it to the image's own server.
         starts_other_program: !first.starts_with('-') && !programs.any(|word| SERVERS.contains(&file_name(word))),
         clustering: if has(&["--sentinel", "redis-sentinel", "valkey-sentinel"]) {
             Some(Clustering::Sentinel)

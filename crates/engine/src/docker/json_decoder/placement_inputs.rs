@@ -1,4 +1,4 @@
-//! The conversion of what the scheduler compares: what nodes offer, and what tasks need.
+//! Reads what Swarm's scheduler compares: what nodes offer, and what tasks need.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,19 +10,19 @@ use serde_json::Value;
 
 use super::{flag, list, member, nanos, number, text};
 
-/// Reads what a node offers to tasks.
+/// Reads a node's architecture, resources and plugins, which decide whether a task can be scheduled there.
 pub(super) fn offer(node: &Value) -> NodeDescription {
     let plugins = member(node, "/Description/Engine/Plugins").and_then(Value::as_array);
     let plugin = |plugin: &Value| -> EnginePlugin { (text(plugin, "/Type"), text(plugin, "/Name")) };
     NodeDescription {
         architecture: text(node, "/Description/Platform/Architecture"),
-        // Each node has memory: without it the resources are not known.
+        // Every node has memory, so zero means that the resources are unknown.
         resources: member(node, "/Description/Resources").map(resources).filter(|resources| resources.memory > 0),
         plugins: plugins.map(|plugins| plugins.iter().map(plugin).collect()),
     }
 }
 
-/// Reads what each task of a service needs of its node.
+/// Reads what each task of a service requires from its node, such as reserved resources, plugins and host ports.
 pub(super) fn needs(spec: &Value, ports: &[PublishedPort]) -> TaskNeeds {
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts");
     let of_cluster = mounts.iter().filter(|mount| text(mount, "/Type") == "cluster");
@@ -47,8 +47,10 @@ pub(super) fn needs(spec: &Value, ports: &[PublishedPort]) -> TaskNeeds {
     }
 }
 
-/// Returns the log driver if the engine cannot read back what it writes: `none`, and one whose local copy is disabled
-/// (measured on 28.5; the engine then answers without lines and without an error).
+/// Returns the name of the log driver if Docker cannot read the service's logs back. That applies to `none`, and to a
+/// remote driver with `cache-disabled`.
+///
+/// The engine then returns no lines and no error (measured on Docker 28.5).
 pub(super) fn unreadable_log(spec: &Value) -> Option<String> {
     let driver = text(spec, "/TaskTemplate/LogDriver/Name");
     let has_copy = text(spec, "/TaskTemplate/LogDriver/Options/cache-disabled") != "true";
@@ -60,7 +62,7 @@ pub(super) fn unreadable_log(spec: &Value) -> Option<String> {
     }
 }
 
-/// Returns whether a mount is a writable volume that a stack makes as a folder on each node.
+/// True if the mount is a writable volume that a stack creates as a separate local folder on each node.
 fn is_stack_volume(mount: &Value) -> bool {
     let options = &mount["VolumeOptions"];
     let driver = &options["DriverConfig"];
@@ -70,11 +72,11 @@ fn is_stack_volume(mount: &Value) -> bool {
         && driver["Options"].as_object().is_none_or(serde_json::Map::is_empty)
 }
 
-/// The filesystems of the volume driver `local` that are on another machine, or in memory.
+/// The filesystem types of `local` volumes whose data is on another machine or in memory.
 const ELSEWHERE: [&str; 10] = ["nfs", "cifs", "smb", "ceph", "gluster", "lustre", "fuse", "davfs", "9p", "tmpfs"];
 
-/// Lists the binds and volumes that a service writes to, and that stay on its node. A socket holds no data. A volume of the driver
-/// `local` stays unless its options name a network filesystem.
+/// Lists the writable bind mounts and volumes whose data stays on the task's node. Sockets are excluded, and so are
+/// `local` volumes on a network filesystem.
 fn local_data(spec: &Value) -> Vec<String> {
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts").iter().filter(|mount| !flag(mount, "/ReadOnly"));
     let is_local = |mount: &&Value| match text(mount, "/Type").as_str() {
@@ -90,7 +92,8 @@ fn local_data(spec: &Value) -> Vec<String> {
     mounts.filter(is_local).map(|mount| text(mount, "/Source")).filter(|source| !source.is_empty()).collect()
 }
 
-/// Reads the limit of a task's replacements; `None` if it is always replaced after a stop of its node.
+/// Reads from a restart policy how many times a task is replaced. Returns `None` if there is no limit, so that a task
+/// is always replaced after its node stops.
 pub(super) fn restart_limit(policy: &Value) -> Option<RestartLimit> {
     let attempts = number(policy, "/MaxAttempts").filter(|attempts| *attempts > 0);
     if text(policy, "/Condition") == "none" {
@@ -99,7 +102,7 @@ pub(super) fn restart_limit(policy: &Value) -> Option<RestartLimit> {
     Some(RestartLimit { attempts: attempts?, window: nanos(policy, "/Window").unwrap_or_default() })
 }
 
-/// Reads the reservations in the `Resources` of a task's spec; `None` for none.
+/// Reads the reservations from a task template's `Resources`. Returns `None` if nothing is reserved.
 pub(super) fn reserved(value: &Value) -> Option<Resources> {
     Some(resources(value.get("Reservations")?)).filter(|resources| !resources.is_empty())
 }
@@ -107,7 +110,7 @@ pub(super) fn reserved(value: &Value) -> Option<Resources> {
 fn resources(value: &Value) -> Resources {
     let mut generic: BTreeMap<String, u64> = BTreeMap::new();
     for item in list(value, "/GenericResources") {
-        // A named resource is one piece, such as one GPU by its serial number.
+        // A named resource counts as one unit, such as a GPU that is identified by its serial number.
         let (spec, count) = match (item.get("DiscreteResourceSpec"), item.get("NamedResourceSpec")) {
             (Some(spec), _) => (spec, number(spec, "/Value").unwrap_or(0)),
             (None, Some(spec)) => (spec, 1),
@@ -200,11 +203,11 @@ mod tests {
         /// The nodes that were paused.
         paused: Vec<String>,
         spec: Value,
-        /// The number of its tasks that ran, one on each node.
+        /// The number of the service's tasks that ran, each on a different node.
         running: usize,
-        /// The errors of its pending tasks.
+        /// The error messages of the service's pending tasks.
         pending: Vec<String>,
-        /// The case whose service ran at the same time.
+        /// The name of another case whose service ran at the same time.
         beside: Option<String>,
     }
 
@@ -271,7 +274,7 @@ mod tests {
         }
         assert_eq!(compared, 22);
         let names: Vec<_> = contradicted.iter().map(|(name, _)| *name).collect();
-        // Nothing says which nodes can mount a cluster volume, and the diagnosis says that.
+        // The API does not show which nodes can mount a cluster volume, and the diagnosis admits that.
         assert_eq!(names, ["CSI cluster volume missing"], "{contradicted:#?}");
         assert!(contradicted[0].1.notes[0].contains("nosuchvol, and pinnace cannot tell which nodes support that"));
     }

@@ -1,4 +1,5 @@
-//! Reads tasks. A swarm has many, and those of a service share their template.
+//! Decodes lists of tasks. A swarm has many tasks but few distinct templates, so [`TaskDecoder`] decodes each template
+//! only once.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -19,18 +20,20 @@ use pinnace_core::swarm::{
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::SwarmTime;
 
-/// Deserializes an optional member: null and a value of another type give `None`.
+/// Deserializes an optional field. Null or a value of the wrong type gives `None` instead of an error.
 fn maybe<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     let raw = <&RawValue>::deserialize(deserializer)?;
     Ok(serde_json::from_str(raw.get()).ok())
 }
 
-/// Deserializes an optional member, and keeps `null` distinct from absence.
+/// Deserializes an optional field so that an explicit `null` gives `Some(Value::Null)`, and only an absent field gives
+/// `None`.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
     Value::deserialize(deserializer).map(Some)
 }
 
-/// A member of any type, read when it is used: null, absence and a value of another type are all the same.
+/// A JSON field that is parsed only when it is used. Null, an absent field and a value of the wrong type all count as
+/// missing.
 #[derive(Clone, Copy, Default, Deserialize)]
 struct LenientMember<'a>(#[serde(borrow)] Option<&'a RawValue>);
 
@@ -39,7 +42,8 @@ impl<'a> LenientMember<'a> {
         serde_json::from_str(self.0?.get()).ok()
     }
 
-    /// Returns it as a text, which is copied only if it has escapes; empty if it is none.
+    /// Returns the field as a string, or an empty string if it is missing or has another type. Allocates only if the
+    /// string has escapes.
     fn text(self) -> Cow<'a, str> {
         let Some(raw) = self.0.map(RawValue::get) else { return Cow::Borrowed("") };
         match raw.as_bytes() {
@@ -71,7 +75,7 @@ struct TaskJson<'a, Status> {
     version: LenientMember<'a>,
 }
 
-/// An entry in a list of tasks, split into its members.
+/// One entry of a task list, split into fields that are not decoded yet.
 #[derive(Deserialize)]
 #[serde(transparent)]
 pub(in crate::docker) struct TaskEntry<'a>(
@@ -85,7 +89,7 @@ impl<'a> TaskEntry<'a> {
         serde_json::from_str(str::from_utf8(body).ok()?).ok()
     }
 
-    /// Parses one entry; `None` if it is unreadable. A status of an unexpected form counts as missing.
+    /// Parses one entry, or returns `None` if it is unreadable. A malformed `Status` counts as missing.
     pub(in crate::docker) fn parse(raw: &'a RawValue) -> Option<Self> {
         let TaskJson::<LenientMember<'a>> {
             id,
@@ -106,7 +110,6 @@ impl<'a> TaskEntry<'a> {
         Some(Self(TaskJson { id, service, slot, node, created_at, updated_at, spec, status, desired_state, version }))
     }
 
-    /// Returns the JSON of the task's template.
     pub(in crate::docker) fn template(&self) -> &'a str {
         self.0.spec.0.map_or("null", RawValue::get)
     }
@@ -163,22 +166,22 @@ fn host_ports(status: LenientMember<'_>) -> Option<Arc<[PublishedPort]>> {
     (!ports.is_empty()).then(|| ports.into())
 }
 
-/// Reads the tasks of one list, and each template in it once.
+/// Decodes the tasks of one list. Each distinct template, message and id is decoded once, and shared between tasks.
 #[derive(Default)]
 pub(in crate::docker) struct TaskDecoder<'a> {
-    /// True if the untouched part of the templates is hashed too.
+    /// True to also hash each template and split it into parts, for comparing revisions.
     with_rest: bool,
-    /// The templates by their text.
+    /// The templates decoded so far, keyed by their raw JSON.
     templates: HashMap<&'a str, TaskTemplate>,
-    /// The messages and errors by their JSON.
+    /// The sanitized status messages and errors seen so far, keyed by their raw JSON.
     texts: HashMap<&'a str, ArcStr>,
-    /// The ids of the services, which their tasks share.
+    /// The service ids seen so far, so that a service's tasks share one allocation.
     services: HashMap<String, ServiceId>,
-    /// Likewise those of the nodes.
+    /// The node ids seen so far, so that a node's tasks share one allocation.
     nodes: HashMap<Cow<'a, str>, NodeId>,
 }
 
-/// What a task's template says.
+/// The values decoded from a task's `Spec`. They are cheap to clone, because many tasks share a template.
 #[derive(Clone)]
 struct TaskTemplate {
     image: ArcStr,
@@ -207,12 +210,12 @@ impl TaskTemplate {
 }
 
 impl<'a> TaskDecoder<'a> {
-    /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
+    /// Creates a decoder. With `with_rest`, the decoder also hashes each template and splits it into parts, for
+    /// comparing revisions.
     pub(in crate::docker) fn new(with_rest: bool) -> Self {
         Self { with_rest, ..Self::default() }
     }
 
-    /// Reads a task; `None` if it is unreadable.
     pub(in crate::docker) fn read(&mut self, entry: TaskEntry<'a>) -> Option<UndatedTask> {
         let text = entry.template();
         let TaskEntry(body) = entry;
@@ -251,7 +254,7 @@ impl<'a> TaskDecoder<'a> {
         Some(UndatedTask { task, created, updated, stamped: status.timestamp.time() })
     }
 
-    /// Returns the JSON of the template of a task that it has read.
+    /// Returns the raw JSON template of a task that this decoder has decoded.
     pub(in crate::docker) fn template_of(&self, task: &Task) -> Option<&'a str> {
         self.templates
             .iter()
@@ -259,7 +262,7 @@ impl<'a> TaskDecoder<'a> {
             .map(|(text, _)| *text)
     }
 
-    /// Returns a cleaned text that the tasks of this list share.
+    /// Sanitizes a message. Tasks with the same message share one allocation.
     fn shared(&mut self, member: LenientMember<'a>) -> ArcStr {
         let Some(raw) = member.0 else { return ArcStr::new() };
         self.texts.entry(raw.get()).or_insert_with(|| clean(&member.text()).into()).clone()

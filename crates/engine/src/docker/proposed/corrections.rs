@@ -1,4 +1,5 @@
-//! Where a deploy departs from what Docker would write, because that would restart a task for nothing, or keep one by mistake.
+//! Corrects the specs that `docker stack deploy` would write, where Docker would restart a task needlessly or keep a
+//! task by mistake.
 
 use pinnace_core::reference::{digest_of, is_equivalent, without_digest};
 use pinnace_core::swarm::{FORCE, IMAGE, MODE, PLACEMENT, PLATFORMS, PORTS, REPLICAS, STACK_IMAGE_LABEL, TEMPLATE};
@@ -13,7 +14,7 @@ pub(super) fn copy(spec: &mut Value, now: &Value, path: &str) {
     set(spec, path, now.pointer(path).cloned());
 }
 
-/// Keeps a field if nothing else differs.
+/// Copies the field at `path` from the current spec `now`, if that field is the only difference between the two specs.
 pub(super) fn keep_if_alone(spec: &mut Value, now: &Value, path: &str) {
     let mut kept = spec.clone();
     copy(&mut kept, now, path);
@@ -22,10 +23,11 @@ pub(super) fn keep_if_alone(spec: &mut Value, now: &Value, path: &str) {
     }
 }
 
-/// Keeps what the file does not mean to change. `resolves` is unset for `--resolve-image never`.
+/// Copies values from the current spec where the stack file does not intend a change, such as the force counter and a
+/// resolved digest. `resolves` is false for `--resolve-image never`.
 pub(super) fn keep_unchanged(spec: &mut Value, now: &ServiceRevision, resolves: bool) {
     copy(spec, &now.spec, FORCE);
-    // Docker writes the bare tag if its look-up fails.
+    // If its registry lookup fails, the Docker CLI writes the tag without a digest.
     let image = spec.pointer(IMAGE).and_then(Value::as_str).unwrap_or_default();
     let is_same_line = spec.pointer(STACK_IMAGE_LABEL) == now.spec.pointer(STACK_IMAGE_LABEL);
     if resolves
@@ -36,19 +38,21 @@ pub(super) fn keep_unchanged(spec: &mut Value, now: &ServiceRevision, resolves: 
         copy(spec, &now.spec, IMAGE);
         copy(spec, &now.spec, PLATFORMS);
     }
-    // It also forgets the platforms of an image that it does not look up again.
+    // The Docker CLI also drops the platforms of an image that it does not look up again.
     if resolves && spec.pointer(PLATFORMS).is_none() {
         keep_if_alone(spec, &now.spec, PLATFORMS);
     }
-    // A scheduler raises the replicas for its first run, and leaves them.
+    // A scheduler raises the replica count for the first run, and never resets it.
     if now.service.has_scheduler() && spec.pointer(REPLICAS) == Some(&json!(0)) {
         keep_if_alone(spec, &now.spec, MODE);
     }
 }
 
 impl Docker {
-    /// Raises the force counter where the engine would keep a task that has to go. It does not look at the ports of a task that
-    /// differs in its placement, and it runs a failed job without a job mode again only for another template.
+    /// Increments `ForceUpdate` if the engine would otherwise keep a task that must be replaced.
+    ///
+    /// That happens in two cases. The engine ignores changed ports for a task whose placement also differs. And it runs
+    /// a failed one-off service without a job mode again only if the template changes.
     pub(super) async fn force_if_needed(&self, spec: &mut Value, now: &ServiceRevision) -> Result<(), DockerError> {
         let [mut old, mut new] = [&now.spec, &*spec].map(canonical);
         let is_changed = old != new;

@@ -1,5 +1,21 @@
-//! Specs that a stack file, a release or a hotfix proposes. The planner gets a [`Proposal`] without values; the values stay in this client's
-//! memory, where the steps find them by their hashes.
+//! Works out what a stack file, a release or a hotfix would change in a group of services. The result is a
+//! [`Proposal`].
+//!
+//! Specs can contain passwords, so the planner gets only names and hashes. The values stay in the client's memory,
+//! where each step finds them by hash when it runs. A changed service becomes an ordinary image step with a `Rewrite`,
+//! so checks, gates and evidence need no second form.
+//!
+//! Start at [`Docker::propose_stack`]. It takes the writes that the user's own `docker stack deploy` would make, and
+//! compares them with the swarm.
+//!
+//! - `stack_input` reads the stack files and environment files.
+//! - `stack_client` runs the Docker CLI, and captures its writes.
+//! - `rotation` gives changed configs and secrets new names.
+//! - `corrections` adjusts Docker's specs so that only the right tasks restart.
+//! - `refusals` predicts what the engine would reject.
+//! - `rewrite` describes and applies the change from one spec to another.
+//! - `objects` creates and removes services, and creates networks, secrets and configs.
+//! - `release` proposes a stored release, and `renewal` replaces its references to removed resources.
 
 mod corrections;
 mod objects;
@@ -40,7 +56,8 @@ use crate::credentials::Redacted;
 use crate::http::NamedSites;
 
 impl Docker {
-    /// Compares the writes of a deploy with the swarm as it is now.
+    /// Compares the writes captured from `docker stack deploy` with the swarm's current state. The values stay in the
+    /// client's memory for the steps to use.
     pub async fn propose_stack(
         &self,
         command: &StackCommand,
@@ -122,7 +139,8 @@ impl Docker {
         Ok(proposal)
     }
 
-    /// Gives a spec the id of its image, if its only node has built that again. Returns whether the node has built it at all, too.
+    /// Sets the spec's image to a local image id if the service's only node has rebuilt the image under the same tag.
+    /// Returns whether the image is a local build, and the rebuild if there is one.
     async fn follow_local_build(
         &self,
         spec: &mut Value,
@@ -150,7 +168,7 @@ impl Docker {
         Ok((true, rebuilt))
     }
 
-    /// Until a service is created, its name stands for its id.
+    /// Decodes a proposed spec as a service. A service that does not exist yet gets its name as its id.
     fn decode(&self, now: Option<&ServiceRevision>, spec: &Value) -> Result<Service, DockerError> {
         let id = now.map(|now| now.service.id.as_str()).or(spec["Name"].as_str());
         let raw = serde_json::value::to_raw_value(&json!({ "ID": id, "Spec": spec })).ok();
@@ -158,7 +176,7 @@ impl Docker {
         read.ok_or_else(|| DockerError::bad("reading a proposed spec", "it is not a service"))
     }
 
-    /// Proposes edits of a service, in their order.
+    /// Applies the hotfix `edits` in order to a copy of the service's current spec, and returns the resulting proposal.
     pub async fn propose_hotfix(&self, service: &ServiceId, edits: &[Hotfix]) -> Result<Proposal, DockerError> {
         let now = self.get_for_update(service).await?;
         let mut spec = now.spec.clone();
@@ -191,7 +209,7 @@ impl Docker {
             (None, _) => (read, ServiceFate::Created(creation_hash(&spec))),
             (Some(now), None) => (now.service.clone(), ServiceFate::Unchanged),
             (Some(ServiceRevision { service, .. }), Some(rewrite)) => {
-                // Checks of a rollout that is under way read its state.
+                // Keep the update status, because the planner's checks need to see an update that is running or paused.
                 let update = service
                     .update
                     .clone()
@@ -215,13 +233,14 @@ impl Docker {
         Ok(proposed)
     }
 
-    /// Returns whether this process has all values that a step posts.
+    /// True if the client's memory has all the values that a step posts. Only the process that made the proposal has
+    /// them.
     pub(crate) fn has_values(&self, step: &Step) -> bool {
         let specs = self.held().specs(&step.name);
         self.has_values_in(step, &specs)
     }
 
-    /// Returns whether the newest proposal has the same values as a step.
+    /// True if the most recent proposal has the same values as the step was planned with.
     pub fn proposes(&self, step: &Step) -> bool {
         let newest = self.held().specs(&step.name).pop();
         self.has_values_in(step, newest.as_slice())
@@ -251,7 +270,7 @@ impl Docker {
         self.held().sites.iter().find(|sites| sites.name == name).cloned()
     }
 
-    /// Returns the login that Docker would have sent with a service.
+    /// Returns the registry credentials that the Docker CLI would have sent with a service.
     pub(crate) fn proposed_login(&self, service: &str) -> Option<Redacted> {
         self.held().logins.get(service).cloned()
     }
@@ -261,7 +280,8 @@ fn creation_hash(spec: &Value) -> String {
     sorted_hash(&without_new_ids(spec, &[]))
 }
 
-/// Docker also sends the header for a registry to which nobody is logged in.
+/// True if an `X-Registry-Auth` header contains credentials. The Docker CLI sends the header even for a registry that
+/// the user is not logged in to.
 fn has_credentials(header: &Redacted) -> bool {
     let text = base64::engine::general_purpose::URL_SAFE.decode(header.reveal()).unwrap_or_default();
     let Ok(login) = serde_json::from_slice::<BTreeMap<String, Value>>(&text) else { return true };
@@ -272,7 +292,8 @@ fn set_variable(spec: &mut Value, name: &str, value: Option<&Redacted>) {
     let mut variables = spec.pointer(ENVIRONMENT).and_then(Value::as_array).cloned().unwrap_or_default();
     variables.retain(|entry| entry.as_str().and_then(|text| text.split('=').next()) != Some(name));
     if let Some(entry) = value.map(|value| format!("{name}={}", value.reveal())) {
-        // A stack file's are sorted, and Docker would restart the tasks for another order.
+        // Insert in sorted order, as a stack deploy would. A different order would make the next deploy restart the
+        // tasks.
         let at = variables.iter().position(|other| other.as_str() > Some(&entry)).unwrap_or(variables.len());
         variables.insert(at, entry.into());
     }

@@ -1,4 +1,6 @@
-//! The reads and writes of a deploy that edit no spec. Each write may be repeated: names are unique, and ids are not used twice.
+//! The requests of a deploy that do not edit a service's spec, such as creating a network or removing a service.
+//!
+//! Every write is safe to repeat, because names are unique and ids are never reused.
 
 use bytes::Bytes;
 use http::Method;
@@ -23,11 +25,11 @@ pub(super) fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, Doc
 
 impl Docker {
     pub(super) async fn resource(&self, kind: Resource, name: &str) -> Result<Option<Value>, DockerError> {
-        // `host` and `bridge` have another id on each node.
+        // Ask for the swarm's network, because `host` and `bridge` have a different id on each node.
         let (word, scope) = (kind.word(), if kind == Resource::Network { "?scope=swarm" } else { "" });
         let found: Option<Value> =
             if_found(self.get(&format!("reading a {word}"), &format!("/{word}s/{}{scope}", encoded(name))).await)?;
-        // The engine also takes a name for the beginning of an id.
+        // The engine also matches the name as an id prefix, so check the name.
         Ok(found.filter(|found| found.get("Spec").unwrap_or(found)["Name"] == name))
     }
 
@@ -35,7 +37,8 @@ impl Docker {
         Ok(if_found(self.get_for_update(&name.into()).await)?.filter(|found| found.service.name == name))
     }
 
-    /// Gives a spec the ids of the networks, secrets and configs that exist by now.
+    /// Replaces the names and placeholder ids in a spec with the real ids of the networks, secrets and configs that
+    /// exist by now.
     pub(super) async fn resolve_ids(&self, spec: &mut Value) -> Result<(), DockerError> {
         for ((path, member), kind) in
             REFERENCES.into_iter().zip([Resource::Network, Resource::Secret, Resource::Config])
@@ -61,8 +64,10 @@ impl Docker {
         Ok(())
     }
 
-    /// Returns whether a proposed secret has the content of the one with its name. The engine tells only by refusing a write of
-    /// other content, and the same content changes nothing.
+    /// True if the existing secret `name` has the proposed content.
+    ///
+    /// A secret cannot be read, so this attempts an update. The engine refuses different content, and identical content
+    /// changes nothing.
     pub async fn is_same_secret(&self, name: &str) -> Result<bool, DockerError> {
         match self.update_resource(Resource::Secret, name, false).await {
             Err(fault) if fault.status() == Some(400) => Ok(false),
@@ -84,7 +89,8 @@ impl Docker {
         self.write(&what, Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
     }
 
-    /// Returns whether the swarm shows the result of a step. It shows no login, and labels are just written again.
+    /// True if the swarm already shows the result of a step. Always false for registry credentials, which cannot be
+    /// read back, and for labels, which are simply written again.
     pub(crate) async fn shows(&self, name: &str, step: &ObjectStep) -> Result<bool, DockerError> {
         Ok(match step {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
@@ -97,7 +103,8 @@ impl Docker {
         })
     }
 
-    /// Returns the text of a spec. A scheduled service whose last run has ended gets 0 replicas, or a write would start another.
+    /// Returns the service's spec as JSON for posting again. If a scheduled service's last run has ended, its replicas
+    /// are set to 0, because the write would otherwise start another run.
     async fn without_next_run(&self, now: &ServiceRevision) -> Result<String, DockerError> {
         let has_replicas = now.service.has_scheduler() && matches!(now.service.mode, ServiceMode::Replicated(1..));
         if !has_replicas || self.tasks_of(&now.service.id).await?.iter().any(|task| !task.state.is_over()) {
@@ -108,14 +115,15 @@ impl Docker {
         Ok(spec.to_string())
     }
 
-    /// Makes the write of a step whose values this process has.
+    /// Performs the write of a step that creates, relabels, removes or reposts an object. The step's values must be in
+    /// the client's memory.
     pub(crate) async fn write_object(&self, name: &str, step: &ObjectStep) -> Result<(), DockerError> {
         let what = |doing: &str| format!("{doing} {}", clean(name));
         match step {
             ObjectStep::Create { resource } => {
                 let mut spec = self.held().resources.get(&(*resource, name.to_owned())).cloned().unwrap_or_default();
                 if *resource == Resource::Network {
-                    // Engines before 25 would otherwise make a second one.
+                    // Before Docker 25, the engine would otherwise create a second network with the same name.
                     spec["CheckDuplicate"] = true.into();
                 }
                 let path = format!("/{}s/create", resource.word());

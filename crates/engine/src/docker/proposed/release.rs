@@ -1,4 +1,4 @@
-//! The proposal that restores a release.
+//! Builds the proposal that restores a release. A restore then uses the same planner and executor as a deploy.
 
 use pinnace_core::history::NamedPart;
 use pinnace_core::journal::{ReleaseFault, SpecStanding};
@@ -26,7 +26,7 @@ pub enum NotRestorable {
 }
 
 impl Docker {
-    /// Compares a release with the swarm as it is now.
+    /// Compares a stored release with the swarm's current state, and proposes the changes that restore the release.
     pub(crate) async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
         let releases = self.stored_releases(&choice.group).await?;
         let stored = releases.0.get(&choice.number).ok_or(NotRestorable::Unknown)?;
@@ -45,7 +45,7 @@ impl Docker {
                 continue;
             }
             let mut spec = stored.spec.clone();
-            // A service that was removed keeps the parts that it had last.
+            // If the service was removed, take the excluded parts from its last spec that worked.
             let mut released = releases.contents().flat_map(|content| &content.services);
             let last =
                 released.find(|last| last.name() == name && last.standing == SpecStanding::Worked).unwrap_or(stored);
@@ -76,7 +76,8 @@ impl Docker {
         Ok(proposal)
     }
 
-    /// Keeps the replicas of a service and the tasks that run the release already, and starts no run of a scheduled one.
+    /// Adjusts a release's spec to the running service. The replica count stays, tasks that already run the release are
+    /// not restarted, and a scheduled service does not start a run.
     async fn fit_to_tasks(&self, spec: &mut Value, now: Option<&ServiceRevision>) -> Result<(), DockerError> {
         let is_replicated = spec.pointer(REPLICAS).is_some();
         let is_scheduled = is_replicated && spec["Labels"][SCHEDULER_LABEL] == "true";
@@ -103,13 +104,14 @@ impl Docker {
         self.force_if_needed(spec, now).await
     }
 
-    /// Lets the step of a proposed service send this login.
+    /// Stores the registry credentials that the step for a proposed service will send.
     pub(crate) fn propose_login(&self, service: &str, login: Redacted) {
         self.held().logins.insert(service.to_owned(), login);
     }
 }
 
-/// Gives a spec of a release the present values of the parts that some of these names mean, and returns those names.
+/// Excludes the parts in `names` from a restore, by copying their values from `present` into the release's `spec`.
+/// Returns the names that matched a part.
 fn leave_parts<'a>(spec: &mut Value, present: &Value, service: [&str; 2], names: &'a [String]) -> Vec<&'a String> {
     let mut used = Vec::new();
     for change in changes(&canonical(present), &canonical(spec)) {

@@ -1,4 +1,5 @@
-//! The networks, secrets and configs that a release names by their ids, and that were removed since.
+//! Replaces a release's references to networks, secrets and configs that have been removed since the release was
+//! stored.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +16,9 @@ use crate::docker::{Docker, DockerError, ServiceRevision};
 
 pub(super) struct Renewal<'a> {
     docker: &'a Docker,
-    /// Any of them may describe a network.
+    /// All releases of the group, because any of them may have the definition of a removed network.
     releases: &'a StoredReleases,
-    /// The requests for the networks that have to be created, by their names.
+    /// The create requests for the networks that must be recreated, keyed by network name.
     networks: BTreeMap<String, Value>,
     pub lost: Vec<LostResource>,
 }
@@ -27,7 +28,10 @@ impl<'a> Renewal<'a> {
         Self { docker, releases, networks: BTreeMap::new(), lost: Vec::new() }
     }
 
-    /// Puts what has the same name in the place of each that was removed. That is no news if the service uses it `now`.
+    /// Replaces the id of each removed network, secret or config with the id of its successor of the same name, or
+    /// plans to recreate the network.
+    ///
+    /// Missing and replaced resources are recorded in `lost`, unless the running service already uses the replacement.
     pub(super) async fn renew_ids(
         &mut self,
         spec: &mut Value,
@@ -51,7 +55,7 @@ impl<'a> Renewal<'a> {
                 if let Some(found) = &successor {
                     entry[member] = found.get("Id").unwrap_or(&found["ID"]).clone();
                 } else if let Some(request) = request {
-                    // The step of the service looks up the id.
+                    // The network does not exist yet. The service's step resolves the name to an id later.
                     entry[member] = json!(name);
                     self.networks.insert(name, request.clone());
                     continue;
@@ -73,7 +77,8 @@ impl<'a> Renewal<'a> {
         Ok(())
     }
 
-    /// What has that id and another name is not what the release had.
+    /// True if the resource `id` still exists. If `name` is given, a resource with that id but another name does not
+    /// count.
     async fn exists(&self, resource: Resource, id: &str, name: Option<&str>) -> Result<bool, DockerError> {
         let word = resource.word();
         let read = self.docker.get(&format!("reading a {word}"), &format!("/{word}s/{}", encoded(id))).await;
@@ -81,7 +86,8 @@ impl<'a> Renewal<'a> {
         Ok(found.is_some_and(|found| name.is_none_or(|name| found["Spec"]["Name"] == name)))
     }
 
-    /// Adds the steps that create networks, and returns the names of those that get another subnet.
+    /// Adds steps that recreate the missing networks. Returns the names of the networks that get a new subnet because
+    /// their old subnet is taken.
     pub(super) async fn propose_networks(&self, proposal: &mut Proposal) -> Result<Vec<String>, DockerError> {
         if self.networks.is_empty() {
             return Ok(Vec::new());

@@ -1,6 +1,8 @@
-//! The step from one spec to another: how it is described, recognised in a service, and made in either direction.
+//! Handles a `Rewrite`, the change from one service spec to another. This module describes the change, detects whether
+//! a service has it, and applies or reverts it.
 //!
-//! It writes the whole template, and of the rest only what differs. What another tool edits there is kept.
+//! A rewrite replaces the whole task template. Outside the template, it writes only the fields that differ, so another
+//! tool's edits to other fields are kept.
 
 use pinnace_core::plan::{Direction, PartChange, Replaced, Rewrite, RewriteEnd, SpecEdit};
 use pinnace_core::swarm::{
@@ -16,11 +18,14 @@ use crate::docker::spec_parts::{LABELS, copy_part, set};
 use crate::docker::stored_form::{canonical, ids, without_new_ids};
 use crate::docker::{Docker, DockerError, splice};
 
-/// All fields of a spec beside its name, its labels and its template; and one label.
+/// The fields outside the task template that a rewrite edits as a whole. Of the labels, only the stack's image label is
+/// among them.
 const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Networks", STACK_IMAGE_LABEL];
 
-/// Describes the step to a spec; `None` if that means the same. Unless tasks have to restart, `to` gets the present text of the
-/// template: the engine would replace them for an empty list, or for another order of variables.
+/// Describes the change from one spec to another, or returns `None` if the specs are equivalent.
+///
+/// Unless the tasks have to restart, the current template is copied into `to`. The engine would otherwise replace the
+/// tasks over an empty list, or a different order of environment variables.
 pub(super) fn between(from: &Value, to: &mut Value, is_scheduled: bool) -> Option<Rewrite> {
     let (mut old, mut new) = (canonical(from), canonical(to));
     let changes = Some(spec_changes::changes(&old, &new)).filter(|changes| !changes.is_empty())?;
@@ -37,7 +42,7 @@ pub(super) fn between(from: &Value, to: &mut Value, is_scheduled: bool) -> Optio
     set(&mut new, PLACEMENT, None);
     let replaces = match (old.pointer(TEMPLATE) != new.pointer(TEMPLATE), moves, has_other_ports) {
         (true, ..) => Replaced::ForTemplate,
-        // The engine then does not look at the ports.
+        // If the placement changes, the engine ignores changed ports.
         (_, true, _) => Replaced::Misplaced,
         (.., true) => Replaced::ForPorts,
         _ => Replaced::None,
@@ -89,7 +94,8 @@ pub(super) fn end_of(spec: &Value, rewrite: &Rewrite) -> RewriteEnd {
     end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids, rewrite.is_scheduled)
 }
 
-/// Labels decide only if nothing else changes: a service is better back without them than not at all.
+/// True if a spec's hashes (`own`) match the result of applying the rewrite in `direction`. Labels count only if
+/// nothing else changes, because a rollback without the labels is better than no rollback.
 fn is_at(own: &RewriteEnd, rewrite: &Rewrite, direction: Direction) -> bool {
     let wanted = rewrite.toward(direction);
     if rewrite.from.spec == rewrite.to.spec { own.labelled == wanted.labelled } else { own.spec == wanted.spec }
@@ -109,7 +115,8 @@ impl ServiceRevision {
         end_of(&self.spec, rewrite).labelled == rewrite.from.labelled
     }
 
-    /// Returns the spec with the template and the changed labels of `source`, and the step's settings.
+    /// Returns the current spec with a rewrite applied. The template and the changed labels come from `source`, and the
+    /// other settings from `rewrite`.
     pub(in crate::docker) fn rewritten(&self, rewrite: &Rewrite, direction: Direction, source: &Value) -> Value {
         let mut spec = self.spec.clone();
         set(&mut spec, TEMPLATE, source.pointer(TEMPLATE).cloned());
@@ -118,7 +125,8 @@ impl ServiceRevision {
         }
         if rewrite.is_scheduled {
             set(&mut spec, FORCE, self.spec.pointer(FORCE).cloned());
-            // With the replicas of a tick since the plan, the new template would start a run.
+            // The scheduler may have raised the replicas since planning. With those replicas, the new template would
+            // start a run.
             set(&mut spec, MODE, source.pointer(MODE).or_else(|| self.spec.pointer(MODE)).cloned());
         }
         for edit in &rewrite.settings {
@@ -129,7 +137,8 @@ impl ServiceRevision {
 }
 
 impl Docker {
-    /// Finds the values that a step needs: in this process, or for the way back also among the engine's copies and the releases.
+    /// Finds the spec that supplies a rewrite's values, or returns `None` if there is none. Searches the client's
+    /// memory and, for a rollback, also the service's tasks, its specs and the releases.
     pub(crate) async fn rewrite_source(
         &self,
         now: &ServiceRevision,
@@ -156,7 +165,7 @@ impl Docker {
         let mut ranked: Vec<_> = copies.into_iter().filter_map(rank).collect();
         if direction == Direction::Back && ranked.iter().all(|((has_labels, _), _)| !has_labels) {
             let released = Box::pin(self.released_specs(&now.service)).await.unwrap_or_default();
-            // A release stays the same through a forced restart.
+            // A forced restart creates no new release, so also try each released spec with the current force counter.
             let forced = released.iter().cloned().map(|mut spec| {
                 set(&mut spec, FORCE, now.spec.pointer(FORCE).cloned());
                 spec

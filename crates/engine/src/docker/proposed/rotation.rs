@@ -1,5 +1,8 @@
-//! The versions of a stack's configs and secrets. The engine never changes their content, so other content gets another name, and
-//! Docker's writes are turned to that name before they are compared with the swarm.
+//! Rotates a stack's configs and secrets.
+//!
+//! Docker cannot change the content of a config or secret, so new content is deployed as a new *version* with a name
+//! such as `app_key.v2`. The writes captured from the Docker CLI are redirected to that name before they are compared
+//! with the swarm.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,16 +21,16 @@ use crate::docker::{Docker, DockerError, UnreadSpecs};
 const VERSION_OF: &str = Rotation::VERSION_OF;
 const LONGEST_NAME: usize = 64;
 
-/// A config or a secret, as the engine has it.
 struct Version {
-    /// 1 for the one with the name from the stack file.
+    /// The `N` in the name's suffix `.vN`, or 1 for the original name from the stack file.
     number: u64,
     name: String,
     is_used: bool,
     data: Value,
 }
 
-/// A counter tells nothing about the content. A hash would let anybody test a guess of a secret.
+/// Returns a name such as `app_key.v2`. The suffix is a counter, because a hash of the content would let anyone test
+/// guesses of a secret.
 fn version_name(base: &str, number: u64) -> String {
     let suffix = format!(".v{number}");
     base.chars().take(LONGEST_NAME - suffix.len()).chain(suffix.chars()).collect()
@@ -42,7 +45,7 @@ fn renamed(spec: &Value, base: &str, name: &str) -> Value {
     spec
 }
 
-/// Lets a service use another version at the same path.
+/// Makes a service spec use the secret or config `name` instead of `base`, at the same path in the container.
 fn redirect(spec: &mut Value, kind: Resource, base: &str, name: &str) {
     let (path, id_member, name_member) = if kind == Resource::Config {
         (CONFIGS, "ConfigID", "ConfigName")
@@ -61,7 +64,7 @@ fn redirect(spec: &mut Value, kind: Resource, base: &str, name: &str) {
 }
 
 impl Docker {
-    /// Gives each config and secret of a file the name of its version.
+    /// Chooses the version of each config and secret in the stack file, and changes `writes` to use the chosen names.
     pub(super) async fn choose_versions(
         &self,
         command: &StackCommand,
@@ -76,7 +79,7 @@ impl Docker {
             let path = format!("/{}s?{}", kind.word(), filters(&[("label", &[VERSION_OF])]));
             let later: Vec<Value> =
                 match self.get::<Option<_>>("reading the versions of configs and secrets", &path).await {
-                    // A proxy may forbid what the file does not use.
+                    // A proxy may block the secrets or configs API. Ignore that if the stack file uses none.
                     Err(_) if declared.is_empty() => continue,
                     listed => listed?.unwrap_or_default(),
                 };
@@ -94,7 +97,7 @@ impl Docker {
                     None => self.free_name(kind, &base, &versions, writes).await?,
                 };
                 if name != base {
-                    // The first config is not of pinnace's making, so it is never removed.
+                    // pinnace did not name the original config, so it never removes that one.
                     old.extend((kind == Resource::Secret).then(|| base.clone()));
                     writes.services.values_mut().for_each(|(service, _)| redirect(service, kind, &base, &name));
                     writes.resources.insert((kind, name.clone()), renamed(&spec, &base, &name));
@@ -107,7 +110,8 @@ impl Docker {
         Ok(rotation)
     }
 
-    /// Lists the versions of a name. The current one is first: the newest that the stack uses, else the newest.
+    /// Lists the existing versions of the config or secret `base`. The current version comes first: the newest that the
+    /// stack uses, or else the newest overall.
     async fn versions(
         &self,
         kind: Resource,
@@ -132,7 +136,7 @@ impl Docker {
         Ok(versions)
     }
 
-    /// Returns the version to deploy; `None` if it takes a new one.
+    /// Returns the name of an existing version to deploy, or `None` if a new version must be created.
     async fn fitting(
         &self,
         kind: Resource,
@@ -143,11 +147,12 @@ impl Docker {
     ) -> Result<Option<String>, DockerError> {
         let found = match (kind, rotate) {
             (_, Rotate::No) => versions.first(),
-            // No version has such content, though the engine would take an empty secret for an unchanged one.
+            // No existing version can have invalid content. Do not ask the engine, which would treat an empty secret as
+            // unchanged.
             _ if super::refusals::of_resource(kind, spec).is_some() => None,
             (Resource::Secret, Rotate::DryRun) => versions.first(),
             (Resource::Secret, Rotate::Yes) => {
-                // A deploy that failed or was killed may have left one that is newer than the current one.
+                // A failed or killed deploy may have left a version that is newer than the current one.
                 let newest = versions.iter().max_by_key(|version| version.number);
                 let mut asked: Vec<&Version> = versions.first().into_iter().chain(newest).collect();
                 asked.dedup_by_key(|version| version.number);
@@ -181,7 +186,8 @@ impl Docker {
         }
     }
 
-    /// Returns those of the superseded versions that no spec, previous spec or release uses, and removes the configs among them.
+    /// Finds the superseded versions that no current spec, previous spec or release uses, and returns them. Unused
+    /// configs are removed, but secrets are only reported.
     pub async fn clean_up_versions(
         &self,
         rotation: &Rotation,

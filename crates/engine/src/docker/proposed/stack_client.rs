@@ -1,6 +1,8 @@
-//! Runs the user's `docker stack deploy` against a private socket, which passes reads on to the engine and keeps all writes.
+//! Runs the user's `docker stack deploy` against a private socket, which forwards reads to the engine and captures all
+//! writes.
 //!
-//! Those writes are exactly what Docker would have done, so pinnace needs to know nothing of Compose.
+//! The captured writes are exactly what Docker would have done, so pinnace does not have to implement the Compose
+//! format. Start at [`Docker::rehearse`].
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -29,13 +31,15 @@ use crate::docker::error::{DockerError, without_values};
 use crate::docker::http_client::read_body;
 use crate::lock;
 
-/// The largest write, in bytes; the swarm takes less.
+/// The maximum size of a captured request body, in bytes. The swarm's own limits are lower.
 const LARGEST: usize = 4 << 20;
-/// The longest temporary folder that leaves room in the 104 bytes of a socket's path.
+/// The maximum length of the temporary folder's path, so that the socket's path fits in 104 bytes.
 const LONGEST_FOLDER: usize = 70;
-/// The beginning of the id of something that is not created yet; its name follows.
+/// The prefix of a placeholder id for an object that does not exist yet. The object's name follows, as in
+/// `new:app_key`.
 pub(super) const MADE_UP: &str = "new:";
-/// Parts of Docker's remarks that do not hold here, or that the plan has in its own words.
+/// Fragments of the Docker CLI's warnings that pinnace hides, because they do not apply or the plan reports the same
+/// problem.
 const OWN_TO_SAY: [&str; 5] = [
     "--detach=false",
     "on a registry to record",
@@ -58,7 +62,7 @@ pub struct StackCommand {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rotate {
     No,
-    /// Secrets keep their versions, because to compare one is a write.
+    /// Rotate configs, but keep the current versions of secrets, because comparing a secret requires a write.
     DryRun,
     Yes,
 }
@@ -67,17 +71,17 @@ impl Rotate {
     pub const HINT: &str = "add `--rotate` to deploy it under a new name";
 }
 
-/// What `docker stack deploy` would have written, by name.
 #[derive(Default)]
 pub struct StackWrites {
     pub(super) resources: BTreeMap<(Resource, String), Value>,
     pub(super) services: BTreeMap<String, (Value, Option<Redacted>)>,
     pub(super) removed: Vec<ServiceId>,
-    /// By the reference that Docker asked for.
+    /// The registry lookups that failed, keyed by the image reference that the Docker CLI asked for.
     pub(super) failed_lookups: BTreeMap<String, FailedLookup>,
-    /// The registries for which the engine took too long. Docker would wait for each of their images.
+    /// The registries whose lookup got no response. Further lookups there fail at once, because the Docker CLI would
+    /// wait for every image.
     slow_registries: Vec<String>,
-    /// What Docker said about the files, such as the options that it ignores.
+    /// The Docker CLI's warnings about the stack files, for example about ignored options.
     pub warnings: Vec<String>,
     fault: Option<DockerError>,
 }
@@ -86,9 +90,10 @@ pub struct StackWrites {
 pub enum StackError {
     NoDocker,
     NotRun(io::Error),
-    /// Docker does not see the socket in this folder.
+    /// The Docker CLI cannot reach the private socket that pinnace created under this folder.
     NoSocket(PathBuf),
-    /// Each of these has the message with which Docker ended.
+    /// The Docker CLI is too old for the stack file or the options. This variant and the next two hold the CLI's error
+    /// message.
     TooOld(String),
     Credentials(String),
     Refused(String),
@@ -116,14 +121,15 @@ impl StackError {
         } else if status.code() == Some(1) && !message.is_empty() {
             Self::Refused(message)
         } else {
-            // Docker reports what it finds wrong in a file with a message and exit code 1. Anything else is its own failure.
+            // The Docker CLI reports a mistake in a stack file with a message and exit code 1. Anything else is a
+            // failure of the CLI itself.
             Self::NotRun(io::Error::other(format!("{message} ({status})").trim_start().to_owned()))
         }
     }
 }
 
 impl Docker {
-    /// Finds out what a deploy would write. Nothing reaches the engine but reads.
+    /// Runs `docker stack deploy` and captures its writes. Only reads reach the engine, so the swarm does not change.
     pub async fn rehearse(&self, command: &StackCommand) -> Result<StackWrites, StackError> {
         let parent = Some(std::env::temp_dir())
             .filter(|folder| folder.as_os_str().len() <= LONGEST_FOLDER)
@@ -167,7 +173,7 @@ impl Docker {
             said.lines().filter(|line| !line.trim().is_empty() && !OWN_TO_SAY.iter().any(|part| line.contains(part)));
         writes.warnings = lines.map(clean).collect();
         match writes.fault.take() {
-            // Docker goes on after some failed reads, and would leave something out.
+            // The Docker CLI continues after some failed reads, so the captured writes could be incomplete.
             Some(fault) => Err(StackError::Engine(fault)),
             None if ended.status.success() => Ok(writes),
             None if said.contains(&*socket.to_string_lossy()) => Err(StackError::NoSocket(parent)),
@@ -210,7 +216,8 @@ impl Docker {
             .find(|kind| path.first().and_then(|first| first.strip_suffix('s')) == Some(kind.word()));
 
         if body.size_hint().lower() > LARGEST as u64 {
-            // Docker reads the answer only once it has sent all, and then names what it could not write.
+            // Drain the body. The Docker CLI reads the response only after sending everything, and then names the
+            // object in its error.
             while let Some(Ok(_)) = body.frame().await {}
             let limit = resource
                 .and_then(refusals::size_limit)
@@ -264,7 +271,8 @@ impl Docker {
         } else {
             self.http().call(WHAT, request, READ).await?
         };
-        // Docker looks up the ids of what it believes to have created.
+        // The Docker CLI looks up the ids of the secrets and configs that it thinks it has created, so add those to the
+        // list.
         if let (Some(kind @ (Resource::Secret | Resource::Config)), [_]) = (resource, &path[..])
             && let Ok(listed) = serde_json::from_slice::<Option<Vec<Value>>>(&answer.body)
         {
@@ -283,7 +291,8 @@ impl Docker {
     }
 }
 
-/// The engine passes many answers of a registry on with status 500.
+/// Classifies a failed registry lookup, or returns `None` on success. The body is checked too, because the engine
+/// forwards many registry errors with status 500.
 fn failed_lookup(status: StatusCode, body: &[u8]) -> Option<FailedLookup> {
     let text = String::from_utf8_lossy(body).to_lowercase();
     let has = |parts: &[&str]| parts.iter().any(|part| text.contains(part));

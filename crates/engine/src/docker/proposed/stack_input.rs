@@ -1,4 +1,5 @@
-//! The files and variables of a deploy. They are read once, because a pipe cannot be read again.
+//! The stack files and environment variables of a deploy. The files are read only once, because a pipe cannot be read
+//! twice.
 
 use std::collections::BTreeMap;
 use std::io::{self, Seek, Write};
@@ -16,22 +17,26 @@ use crate::text_files::{is_standard_stream, name_of, read_file, read_text};
 #[derive(Default)]
 pub struct StackInput {
     files: Vec<(PathBuf, Vec<u8>)>,
-    /// Those of the `--env-file`s that the stack files name. Others, such as `PATH`, must not steer Docker itself.
+    /// The variables from `--env-file` that the stack files mention. Other variables, such as `PATH`, must not affect
+    /// the Docker CLI itself.
     variables: Variables,
     gaps: BTreeMap<String, VariableGap>,
     pub(super) dropped: DroppedParts,
-    /// What `check` would refuse in the files. Docker's own message about them comes first.
+    /// The first error that `pinnace check` would report in the stack files. An error from the Docker CLI takes
+    /// precedence.
     pub mistake: Option<String>,
 }
 
 impl StackInput {
+    /// Reads the stack files and environment files. Variables in `shell` override those in the environment files.
+    ///
     /// # Errors
-    /// The name of a file that cannot be read, and why.
+    /// The name of a file that cannot be read, and the reason.
     pub fn read(files: &[PathBuf], env_files: &[PathBuf], shell: &Variables) -> Result<Self, String> {
         let mut input = Self::default();
         let beside = files.first().and_then(|file| file.parent()).map(|folder| folder.join(".env"));
         for file in [PathBuf::from(".env")].into_iter().chain(beside).filter(|file| file.is_file()) {
-            // This only serves a hint, so what comes before a mistake is enough.
+            // `.env` is read only to give a hint, so the variables before a syntax error are enough.
             let mut unread = Variables::new();
             drop(read_variables(&file, shell, &mut unread));
             input.gaps.extend(unread.into_keys().map(|name| (name, VariableGap::Unread(name_of(&file)))));
@@ -70,10 +75,10 @@ impl StackInput {
         Ok(input)
     }
 
-    /// Returns the variables that a stack file would get: those of the `shell`, and then those of the files.
+    /// Merges the variables from `env_files` and `shell` as a stack file would see them. The shell takes precedence.
     ///
     /// # Errors
-    /// Like [`Self::read`].
+    /// The name of a file that cannot be read, and the reason.
     pub fn variables(env_files: &[PathBuf], shell: &Variables) -> Result<Variables, String> {
         let mut all = Variables::new();
         for file in env_files {
@@ -83,12 +88,13 @@ impl StackInput {
         Ok(all)
     }
 
-    /// Returns the paths of the stack files, as they were typed.
+    /// Returns the paths of the stack files as the user typed them.
     pub fn paths(&self) -> Vec<String> {
         self.files.iter().map(|(file, _)| name_of(file)).collect()
     }
 
-    /// Returns the path of a `.env` that has a variable of this message.
+    /// If an error message mentions a variable from a `.env` file that the deploy did not load, returns that file's
+    /// path.
     pub fn unread_file_for(&self, message: &str) -> Option<&str> {
         let mut words = message.split(|c: char| !c.is_alphanumeric() && c != '_');
         words.find_map(
@@ -100,7 +106,8 @@ impl StackInput {
         self.files.iter().map(|(file, _)| clean(&name_of(file.file_name().map_or(file, Path::new)))).collect()
     }
 
-    /// Names the files to Docker. What came through a pipe goes through a private `folder`.
+    /// Passes the stack files and variables to the Docker CLI. Content that came from a pipe is first copied into the
+    /// private `folder`.
     pub(super) fn give_to(&self, docker: &mut Command, folder: &Path) -> io::Result<()> {
         docker.envs(&self.variables);
         for (at, (file, bytes)) in self.files.iter().enumerate() {
@@ -119,7 +126,8 @@ impl StackInput {
         Ok(())
     }
 
-    /// Lists the values of a service that lack a variable. `now` is null for a new service.
+    /// Lists the values of the stack's service `member` that are wholly or partly empty because a variable is missing.
+    /// `now` is the current spec, or null for a new service.
     pub(super) fn emptied(&self, member: &str, now: &Value, proposed: &Value) -> Vec<EmptiedValue> {
         let is_lost = |unset: &UnsetUse| {
             let [had, gets] = [now, proposed].map(|spec| values(spec, unset));
@@ -140,7 +148,7 @@ fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> 
     read_env_file(&read_text(file, FileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
 }
 
-/// Returns the texts and numbers that a spec has in the place of a value.
+/// Returns the strings and numbers that a spec has at the place where the stack file uses an unset variable.
 fn values(spec: &Value, unset: &UnsetUse) -> Vec<String> {
     let place = spec.pointer(unset.path).unwrap_or(&Value::Null);
     if !unset.name.is_empty() {

@@ -1,4 +1,5 @@
-//! What a release holds, and its outline without values.
+//! The decrypted content of a release, and its *outline*: a description without values, which may leave the `docker`
+//! module.
 
 use std::collections::BTreeMap;
 
@@ -21,9 +22,10 @@ use crate::docker::stored_form::canonical;
 pub struct ReleaseContent {
     pub(super) by: String,
     pub(in crate::docker) services: Vec<StoredService>,
-    /// The names of the networks by their ids, which are all that a spec has.
+    /// Maps network ids to names, because a spec refers to a network only by its id.
     pub(in crate::docker) networks: BTreeMap<String, String>,
-    /// The requests that create the networks of the stack again, by their ids. Earlier programs stored none.
+    /// The requests that recreate the stack's own networks, keyed by network id. Empty in releases from older pinnace
+    /// versions.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(in crate::docker) own_networks: BTreeMap<String, Value>,
 }
@@ -43,7 +45,7 @@ impl StoredService {
 
 impl ReleaseContent {
     pub fn open(key: &ReleaseKey, place: ReleasePlace<'_>, sealed: &[u8]) -> Result<Self, ReleaseFault> {
-        // The error of a parser may quote a value.
+        // Discard the parser's error, because it may quote a secret value.
         let mut content: Self = serde_json::from_slice(&key.open(place, sealed)?).map_err(|_| ReleaseFault::Damaged)?;
         let is_spec = |service: &StoredService| !service.name().is_empty() && service.spec["TaskTemplate"].is_object();
         if !content.services.iter().all(is_spec) {
@@ -57,7 +59,7 @@ impl ReleaseContent {
         self.services.binary_search_by_key(&name, StoredService::name).ok().map(|at| &self.services[at].spec)
     }
 
-    /// Lists its services, each with its difference from another release.
+    /// Describes the release's services without their values, each with its changes since the release `before`.
     pub fn outline(&self, before: Option<&Self>) -> Vec<ReleasedService> {
         let service = |stored: &StoredService| {
             let earlier = before.and_then(|before| before.spec(stored.name())).filter(|spec| **spec != stored.spec);
@@ -73,7 +75,8 @@ impl ReleaseContent {
     }
 }
 
-/// Returns a spec without what makes no other release. The platforms and the stack's label follow from the image.
+/// Normalizes a spec, and removes the fields that do not justify a new release: the force counter and the replicas. The
+/// platforms and the stack's image label are removed too, because they follow from the image.
 fn state(spec: &Value) -> Value {
     let mut state = spec.clone();
     for path in [FORCE, REPLICAS, PLATFORMS, STACK_IMAGE_LABEL] {

@@ -1,4 +1,7 @@
-//! What the key's service notes about the releases of each group. It outlives them, so that their loss shows, and it can be edited.
+//! The ledger of each group: its last release number, and which releases have crashed.
+//!
+//! A ledger is a label on the key service. Unlike a release, it can be edited. It also outlives the releases, which
+//! makes their loss detectable.
 
 use std::collections::BTreeSet;
 
@@ -11,15 +14,16 @@ use super::switch::Switch;
 use super::{ATTEMPTS, number_of, prefix_of};
 use crate::docker::{Docker, DockerError};
 
-/// Followed by the hash of a group.
+/// The prefix of the label that holds a group's ledger. The group's hash follows.
 const LEDGER: &str = "pinnace.releases.group.";
-/// Keeps the address of a request short enough for a proxy.
+/// The maximum number of config names in one request, which keeps the URL short enough for a proxy.
 const NAMES_PER_REQUEST: usize = 50;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Ledger {
     group: GroupKey,
-    /// The highest number of a release. If that release is lost, this stays until a verb has reported the loss.
+    /// The group's highest release number. If that release is lost, the number stays until a command has reported the
+    /// loss.
     pub last: u64,
     pub crashed: BTreeSet<CrashMark>,
     #[serde(flatten)]
@@ -32,8 +36,10 @@ impl Switch {
         stored.unwrap_or_else(|| Ledger { group: group.clone(), last: 0, crashed: BTreeSet::new(), extra: Map::new() })
     }
 
-    /// Returns whether a group with these releases lacks the last one. A program without ledgers may have let that expire, but only
-    /// after it had stored a full set of others.
+    /// True if the ledger's last release is missing from `numbers`, and was not removed on purpose.
+    ///
+    /// A pinnace version without ledgers may have pruned that release, but only after storing a full set of newer
+    /// releases.
     pub(super) fn misses_last(&self, ledger: &Ledger, numbers: &[u64]) -> bool {
         let later = numbers.iter().filter(|number| **number > ledger.last).count();
         ledger.last > self.dropped(&ledger.group) && !numbers.contains(&ledger.last) && later < self.keep
@@ -51,7 +57,7 @@ impl Docker {
         }
         let label = label_of(&ledger.group);
         let mut result = self.set_key_label(switch, &label, json!(ledger).to_string()).await;
-        // All groups share the service, so the pipeline of another one may have got in first.
+        // All groups share the key service, so another group's deploy may have updated it first.
         for _ in 1..ATTEMPTS {
             if !result.as_ref().is_err_and(DockerError::is_out_of_sequence) {
                 break;
@@ -64,7 +70,7 @@ impl Docker {
         result
     }
 
-    /// Finds out whether the key is gone, or releases of one group or of any.
+    /// Checks whether the release key or any releases have been lost. If `group` is `None`, checks all groups.
     pub async fn release_loss(&self, group: Option<&GroupKey>) -> Result<Option<ReleaseLoss>, DockerError> {
         // One request is enough for a swarm that never had releases.
         if !self.keeps_releases() && self.release_configs().await?.is_empty() {
@@ -77,7 +83,7 @@ impl Docker {
         let mut ledgers: Vec<Ledger> = labels.filter_map(|(_, text)| serde_json::from_str(text).ok()).collect();
         ledgers.retain(|ledger| group.is_none_or(|group| *group == ledger.group) && switch.misses_last(ledger, &[]));
 
-        // The engine lists configs with their content, so only the last one of each group is asked for at first.
+        // The engine includes the data when it lists configs, so first request only each group's last release.
         let names: Vec<String> =
             ledgers.iter().map(|ledger| format!("{}{}", prefix_of(&ledger.group), ledger.last)).collect();
         let mut found = BTreeSet::new();
@@ -96,7 +102,8 @@ impl Docker {
         Ok((!groups.is_empty()).then_some(ReleaseLoss::Releases(groups)))
     }
 
-    /// Counts the lost releases of a group as dropped, once an operator was told of them.
+    /// Marks a group's lost releases as dropped, so that the loss is not reported again. Call this after the operator
+    /// has been told.
     pub async fn accept_release_loss(&self, group: &GroupKey) -> Result<(), DockerError> {
         match self.release_switch().await? {
             Some(switch) => self.retire_release_number(group, switch.ledger(group).last).await,

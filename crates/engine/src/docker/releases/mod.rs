@@ -1,5 +1,21 @@
-//! Reads releases, each of which is an encrypted config. The engine lists configs with their content, so only those of the group in
-//! question are asked for.
+//! Stores and reads releases.
+//!
+//! A *release* holds the specs of a group of services, such as a stack, from a time when the group worked. Each release
+//! is encrypted, and stored as a swarm config. `pinnace_core::history::releases` decides what is stored and kept. A
+//! rollback treats releases as additional revisions, and a restore is a proposal like any deploy, so releases need no
+//! planner or executor of their own.
+//!
+//! A config cannot be edited. Facts that change later, such as a mark that a release has crashed, are therefore kept in
+//! a label on the service that holds the key.
+//!
+//! Start at [`Docker::releases`] for reading, and at [`Docker::keep_release`] for writing. The engine includes the data
+//! when it lists configs, so requests ask for only one group's releases where possible.
+//!
+//! - `switch` manages the key service, whose existence enables releases.
+//! - `seal` compresses and encrypts a release.
+//! - `content` defines what a release holds, and `networks` what it records about networks.
+//! - `store` writes new releases, and removes old ones.
+//! - `ledger` tracks each group's last release number and crash marks.
 
 mod content;
 mod ledger;
@@ -25,17 +41,17 @@ pub(super) use switch::{holds_key, is_key_service};
 use super::{ConfigObject, Docker, DockerError, ServiceRevision};
 
 const PREFIX: &str = "pinnace.release.";
-/// The label that names the group, of which a config's name has only the hash.
+/// The label that holds a release's group. The config's name contains only a hash of the group.
 const GROUP: &str = "pinnace.release.group";
 
-/// How often another operator may get in first.
+/// How many times to try a write that can conflict with another operator's write.
 const ATTEMPTS: usize = 3;
 
 fn prefix_of(group: &GroupKey) -> String {
     format!("{PREFIX}{}.", group.hash())
 }
 
-/// Returns the hash of the group, if a config has the name of a release.
+/// Extracts the group's hash from the name of a release's config. Returns `None` for other configs.
 pub(crate) fn released_group(config: &str) -> Option<&str> {
     Some(config.strip_prefix(PREFIX)?.split_once('.')?.0)
 }
@@ -50,18 +66,18 @@ fn number_of(config: &str) -> Option<u64> {
 }
 
 pub(super) struct StoredRelease {
-    /// Without its data.
+    /// The config that stores the release. Its `data` is emptied after decryption.
     config: ConfigObject,
     pub content: Result<ReleaseContent, ReleaseFault>,
     marks: BTreeSet<CrashMark>,
 }
 
-/// The releases of a group by their numbers, with their values.
+/// The decrypted releases of one group, keyed by release number. They contain full specs, including secret values.
 #[derive(Default)]
 pub(super) struct StoredReleases(pub BTreeMap<u64, StoredRelease>);
 
 impl StoredReleases {
-    /// Iterates over the readable releases, from the one that was reached last.
+    /// Iterates over the readable releases, starting with the one that the group most recently ran.
     pub fn contents(&self) -> impl Iterator<Item = &ReleaseContent> {
         let mut all: Vec<&StoredRelease> = self.0.values().collect();
         all.sort_by_key(|release| Reverse(release.config.index));
@@ -85,13 +101,14 @@ impl StoredReleases {
             }
         }
         releases.mark(&self.0.values().flat_map(|release| &release.marks).cloned().collect());
-        // A return to a release writes its config again, and version indexes are those of one log.
+        // Returning to a release rewrites its config. Version indexes come from one Raft log, so they order the
+        // releases by when they last ran.
         releases.kept.sort_by_key(|release| Reverse(self.0[&release.number].config.index));
         releases
     }
 }
 
-/// What opens the releases of a swarm.
+/// What is needed to decrypt releases: the swarm's id, and the key service if it exists.
 struct Access {
     swarm: String,
     switch: Option<Switch>,
@@ -128,7 +145,7 @@ impl Docker {
         self.read_releases(&self.release_access().await?, group).await
     }
 
-    /// Reads the releases of every group, also of those that have no service left.
+    /// Reads the releases of every group, including groups whose services have all been removed.
     pub(super) async fn all_stored_releases(&self) -> Result<BTreeMap<GroupKey, StoredReleases>, DockerError> {
         let access = self.release_access().await?;
         let open = |config: ConfigObject| {
@@ -142,7 +159,8 @@ impl Docker {
         Ok(all)
     }
 
-    /// Opens every config that has the name of a release, also one whose label does not say its group.
+    /// Decrypts every config that is named like a release. A config without a valid group label is reported as damaged
+    /// instead of being skipped.
     pub(super) async fn all_release_contents(&self) -> Result<Vec<Result<ReleaseContent, ReleaseFault>>, DockerError> {
         let access = self.release_access().await?;
         let open = |config: ConfigObject| {
@@ -170,7 +188,7 @@ impl Docker {
         Ok(all)
     }
 
-    /// Reads the copies that releases have of a service's spec.
+    /// Returns the service's spec from each release that has one. Makes no request if releases are disabled.
     pub(super) async fn released_specs(&self, service: &Service) -> Result<Vec<Value>, DockerError> {
         if !self.keeps_releases() {
             return Ok(Vec::new());

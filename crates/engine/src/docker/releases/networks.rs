@@ -1,4 +1,4 @@
-//! What a release keeps of a network, and how that compares with the networks of today.
+//! Records a network's settings for a release, and compares them with the swarm's current networks.
 
 use ipnet::IpNet;
 use serde_json::{Value, json};
@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 use crate::docker::spec_parts::set;
 
 const KEPT: [&str; 8] = ["Name", "Driver", "Internal", "Attachable", "EnableIPv6", "IPAM", "Options", "Labels"];
-/// The managers choose it, and may have given it to another network since.
+/// The path of a network's VXLAN ids. They are not stored, because the managers assign them and may reuse them for
+/// another network.
 const VXLAN_IDS: &str = "/Options/com.docker.network.driver.overlay.vxlanid_list";
 
-/// Returns the request that creates a network again.
 pub(super) fn creation_request(network: &Value) -> Value {
     let mut request = json!({ "Scope": "swarm" });
     for member in KEPT {
@@ -23,13 +23,14 @@ fn subnets(network: &Value) -> impl Iterator<Item = IpNet> {
     network["IPAM"]["Config"].as_array().into_iter().flatten().filter_map(|pool| pool["Subnet"].as_str()?.parse().ok())
 }
 
-/// Returns whether another network of the swarm has addresses of this one. The engine would accept it, and never start its tasks.
+/// True if the requested subnet overlaps that of another swarm network. The engine would accept such a network, but
+/// never start its tasks.
 pub(in crate::docker) fn is_subnet_taken(request: &Value, networks: &[Value]) -> bool {
     let mut taken = networks.iter().filter(|network| network["Scope"] == "swarm").flat_map(subnets);
     taken.any(|other| subnets(request).any(|own| own.contains(&other) || other.contains(&own)))
 }
 
-/// Names what a stored network was, and its successor is not.
+/// Lists the protections, `internal` and `encrypted`, that the stored network had and its replacement lacks.
 pub(in crate::docker) fn lost_protection(stored: &Value, successor: &Value) -> Vec<&'static str> {
     let mut lost = Vec::new();
     if stored["Internal"] == true && successor["Internal"] != true {

@@ -1,4 +1,4 @@
-//! The bytes of a release: compressed, and encrypted for one place. docs/development/journal-format.md has the layout.
+//! Compresses and encrypts releases. `docs/development/journal-format.md` describes the byte layout.
 
 use std::io::Read as _;
 
@@ -14,13 +14,13 @@ use sha2::{Digest as _, Sha256};
 
 const MAGIC: &[u8] = b"pinnace-release";
 const FORMAT: u8 = 1;
-/// The most bytes of a release before it is compressed.
+/// The maximum size of a release before compression, in bytes.
 const LARGEST: u64 = 16 << 20;
 
-/// It has no `Debug`, so that no log can show it.
+/// The key that encrypts a swarm's releases. It deliberately lacks `Debug`, so that it cannot end up in a log.
 pub struct ReleaseKey([u8; 32]);
 
-/// What a release is bound to. It does not open anywhere else.
+/// The swarm, group and number that a release is encrypted for. Decryption fails if any of them differs.
 #[derive(Clone, Copy)]
 pub struct ReleasePlace<'a> {
     pub swarm: &'a str,
@@ -46,7 +46,8 @@ impl ReleaseKey {
         STANDARD.encode(self.0)
     }
 
-    /// Its end tells a release of an earlier key from a damaged one.
+    /// Returns the header of an encrypted release. The header ends with a fingerprint of the key, which distinguishes a
+    /// release under an earlier key from a damaged release.
     fn header(&self) -> Vec<u8> {
         [MAGIC, &[FORMAT], &Sha256::digest(self.0)[..8]].concat()
     }
@@ -73,7 +74,7 @@ impl ReleaseKey {
         Ok(sealed)
     }
 
-    /// Nothing is decompressed before it is authenticated.
+    /// Decrypts and decompresses a release. Nothing is decompressed before it has been authenticated.
     pub(super) fn open(&self, place: ReleasePlace<'_>, sealed: &[u8]) -> Result<Vec<u8>, ReleaseFault> {
         let header = self.header();
         let rest = match sealed.strip_prefix(MAGIC) {

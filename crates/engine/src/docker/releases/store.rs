@@ -1,4 +1,7 @@
-//! Stores a release with one write, and only then removes others. So a kill loses none, and needs no repair.
+//! Stores new releases, and removes old ones.
+//!
+//! A release is stored with a single write, and old releases are removed only afterwards. If pinnace is killed in
+//! between, nothing is lost and nothing needs repair.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +17,8 @@ use crate::docker::client::encoded;
 use crate::docker::spec_parts::NETWORKS;
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
-/// The release that has what works in a group.
+/// The release that holds a group's working specs. It is either newly stored, or an existing release with the same
+/// specs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeptRelease {
     pub number: u64,
@@ -30,8 +34,10 @@ pub enum NotKept {
 }
 
 impl Docker {
-    /// Stores what works in a group, and removes the releases that this makes surplus. `None` if nothing is known to work, or
-    /// the group has changed since it was judged.
+    /// Stores a group's working specs as a release, and then removes surplus releases.
+    ///
+    /// Returns `None` if releases are disabled, if nothing is known to work, or if the group has changed since
+    /// `capture` was made.
     pub async fn keep_release(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
         let kept = self.store_release(capture).await?;
         if kept.is_some()
@@ -42,7 +48,7 @@ impl Docker {
         Ok(kept)
     }
 
-    /// Like [`Self::keep_release`], but removes none.
+    /// Stores a group's working specs like [`Self::keep_release`], but does not remove old releases.
     pub(crate) async fn store_release(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
         for _ in 1..ATTEMPTS {
             match self.try_to_store(capture).await {
@@ -57,7 +63,8 @@ impl Docker {
         let group = &capture.group;
         let access = self.release_access().await?;
         let Some(switch) = &access.switch else { return Ok(None) };
-        // In this order: a release of later specs has then taken the number.
+        // Read the releases before the specs. If someone stores newer specs meanwhile, their release takes the next
+        // number, and this write fails with a name conflict.
         let stored = self.read_releases(&access, group).await?;
         let present = self.specs_of(group).await?;
         if !capture.is_about(present.iter().map(|now| &now.service)) {
@@ -90,7 +97,7 @@ impl Docker {
             let numbers = releases.kept.iter().map(|release| release.number).chain(kept.map(|kept| kept.number));
             ledger.last = numbers.max().unwrap_or(ledger.last);
         }
-        // The release counts without it, and the next capture writes it again.
+        // The release is valid without the ledger, and the next capture writes the ledger again.
         if let Err(fault) = self.write_ledger(switch, &ledger).await {
             tracing::warn!(%fault, "cannot note the releases of {group}");
         }
@@ -117,7 +124,8 @@ impl Docker {
         let mut networks = BTreeMap::new();
         let mut own_networks = BTreeMap::new();
         for id in ids {
-            // It only helps once the network is removed, and is no reason to go without a release.
+            // A network's details matter only after the network is removed, so a refused read must not prevent the
+            // release.
             let network: Value = match self.get("reading a network", &format!("/networks/{}", encoded(&id))).await {
                 Ok(network) => network,
                 Err(fault) if fault.is_final() => continue,

@@ -1,4 +1,7 @@
-//! The service whose label is the key of all releases. That it exists is what enables them, for every manager and pipeline.
+//! The *key service*: a service without tasks, whose label holds the encryption key for all releases.
+//!
+//! Releases are enabled exactly when this service exists, so the setting applies to every manager and every CI
+//! pipeline.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +17,13 @@ use crate::docker::{Docker, DockerError, ServiceRevision, UpdateCredentials};
 pub const KEY_SERVICE: &str = "pinnace-releases";
 const KEY: &str = "pinnace.releases.key";
 const KEEP: &str = "pinnace.releases.keep";
-/// Followed by the hash of a group.
+/// The prefix of the label that holds a group's highest dropped release number. The group's hash follows.
 const DROPPED: &str = "pinnace.releases.dropped.";
 const KEPT_BY_DEFAULT: usize = 10;
 
 pub(super) struct Switch {
     pub key: ReleaseKey,
-    /// The number of releases for each group.
+    /// How many releases to keep for each group.
     pub keep: usize,
     revision: ServiceRevision,
 }
@@ -37,13 +40,13 @@ impl Switch {
         &self.revision.service.labels
     }
 
-    /// Returns the highest number of a release that an operator dropped.
+    /// Returns the highest release number that an operator has dropped from the group, or 0 if there is none.
     pub fn dropped(&self, group: &GroupKey) -> u64 {
         self.labels().get(&format!("{DROPPED}{}", group.hash())).and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 }
 
-/// Returns whether a service is the one for the key, even if that is damaged.
+/// True if this is the service that holds the release key, even if the key is damaged.
 pub(in crate::docker) fn is_key_service(service: &Service) -> bool {
     service.name == KEY_SERVICE && (service.label(KEY).is_some() || service.label(KEEP).is_some())
 }
@@ -61,7 +64,7 @@ impl Docker {
         Ok(self.key_service().await?.and_then(Switch::of))
     }
 
-    /// Writes a label of the key's service, at the version that was read.
+    /// Sets a label on the key service. Fails if the service has changed since `switch` was read.
     pub(super) async fn set_key_label(&self, switch: &Switch, label: &str, value: String) -> Result<(), DockerError> {
         let mut spec = switch.revision.spec.clone();
         spec["Labels"][label] = value.into();
@@ -69,8 +72,10 @@ impl Docker {
         self.post_body(&what, &switch.revision, spec.to_string(), &UpdateCredentials::Stored, "").await.map(drop)
     }
 
-    /// Creates the key unless there is one, and returns how many releases a group keeps; `None` if a service without a key has the
-    /// name. Names are unique, so of two operators one creates the key and both use it.
+    /// Creates the key service unless it exists, and returns how many releases each group keeps. Returns `None` if a
+    /// service without a valid key has the same name.
+    ///
+    /// Service names are unique, so if two operators do this at once, one creates the key and both use it.
     pub async fn enable_releases(&self, keep: Option<usize>) -> Result<Option<usize>, DockerError> {
         let what = "enabling releases";
         if self.key_service().await?.is_none() {
@@ -81,7 +86,7 @@ impl Docker {
                 "Labels": { KEY: key.label(), KEEP: keep.unwrap_or(KEPT_BY_DEFAULT).to_string() },
                 "Mode": { "Replicated": { "Replicas": 0 } },
                 "TaskTemplate": {
-                    // No tool asks a registry about an image's id.
+                    // Use an image id, because no tool looks up an id in a registry.
                     "ContainerSpec": { "Image": format!("sha256:{:064}", 0) },
                     "Placement": { "Constraints": ["node.role==manager", "node.role!=manager"] },
                 },
@@ -98,7 +103,7 @@ impl Docker {
         Ok(Some(keep.unwrap_or(switch.keep)))
     }
 
-    /// Keeps later releases from taking a number again, which somebody may have noted.
+    /// Prevents new releases from reusing `number`, because someone may have written that number down.
     pub async fn retire_release_number(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {
         if let Some(switch) = self.release_switch().await?
             && switch.dropped(group) < number
@@ -108,7 +113,8 @@ impl Docker {
         Ok(())
     }
 
-    /// Removes all releases, and returns their number. The key goes first, so that nobody stores another one meanwhile.
+    /// Removes the key and all releases, and returns the number of releases. The key is removed first, so that nobody
+    /// can store a new release meanwhile.
     pub async fn disable_releases(&self) -> Result<usize, DockerError> {
         if let Some(found) = self.key_service().await? {
             self.write_object(
@@ -119,14 +125,14 @@ impl Docker {
         }
         let mut refusal = None;
         let configs = self.release_configs().await?;
-        // The engine keeps one that a service mounts.
+        // Continue after an error. The engine refuses to remove a config that a service mounts.
         for id in &configs {
             refusal = refusal.or(self.remove_config(id).await.err());
         }
         refusal.map_or(Ok(configs.len()), Err)
     }
 
-    /// Returns the ids of the configs of all releases. The engine sends their content too.
+    /// Returns the config ids of all releases. This can be slow, because the engine also sends their data.
     pub async fn release_configs(&self) -> Result<Vec<String>, DockerError> {
         self.configs_named(&[PREFIX], |config| super::number_of(&config.name).map(|_| config.id)).await
     }

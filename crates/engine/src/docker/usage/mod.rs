@@ -1,4 +1,8 @@
-//! The counters of containers and nodes: from an engine's statistics, or from the sampler.
+//! Measures the CPU, memory and disk usage of containers and nodes.
+//!
+//! There are two sources. `stats` asks an engine that pinnace can reach for the statistics of its containers. `sampler`
+//! runs a temporary global service that prints each node's counters, and `sample` parses that output. Both sources
+//! produce `Counters`, and usage is the difference between two readings.
 
 mod sample;
 mod sampler;
@@ -10,7 +14,8 @@ use pinnace_core::swarm::usage::{Share, TaskUsage};
 pub use sample::Sample;
 pub(crate) use sampler::{Sampler, SamplerTask};
 
-/// What the kernel has counted of a container. It may lack a controller, as Raspberry Pi OS lacks that for memory.
+/// A container's cgroup counters. CPU or memory is `None` if the kernel lacks that controller, as Raspberry Pi OS does
+/// for memory.
 #[derive(Clone, Copy, Debug)]
 struct Counters {
     cpu_nanos: Option<u64>,
@@ -22,7 +27,8 @@ struct Counters {
 }
 
 impl Counters {
-    /// `None` if neither CPU nor memory is known.
+    /// Computes the usage between two readings that are `time` apart. Returns `None` if neither CPU nor memory is
+    /// known.
     fn usage_since(self, earlier: Self, time: Duration) -> Option<TaskUsage> {
         let throttled = Share {
             used: self.throttled_periods.saturating_sub(earlier.throttled_periods),

@@ -1,4 +1,5 @@
-//! A line of the sampler: `sample SCOPE/NAME=NUMBER,… … end`. The scope is `node`, or the short id of a container.
+//! Parses the sampler's output. Each line has the form `sample SCOPE/NAME=NUMBER,… … end`, where the scope is `node` or
+//! a container's short id.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,12 +11,13 @@ use super::Counters;
 /// The counters of a node at one time.
 #[derive(Clone, Debug)]
 pub struct Sample {
-    /// In ticks since the machine started.
+    /// The busy and total CPU time, in clock ticks since the machine started.
     cpu: Option<Share>,
     memory: Option<Share>,
-    /// Those of Docker's images and of its other data, which may be the same.
+    /// The filesystems that hold Docker's images and Docker's other data. The two may be the same.
     disks: Vec<Disk>,
-    /// Each with the uptime at which it was read: a busy node takes a while to get through them.
+    /// The counters by short container id, each with the node's uptime when they were read. A busy node takes a while
+    /// to read all containers.
     containers: BTreeMap<String, (Counters, Duration)>,
 }
 
@@ -38,7 +40,7 @@ impl Fields<'_> {
         numbers?.try_into().ok()
     }
 
-    /// Takes the name of cgroup 1 first, and then that of cgroup 2.
+    /// Reads a container's counters under their cgroup v1 names, or else under their cgroup v2 names.
     fn counters(&self) -> Counters {
         Counters {
             cpu_nanos: self.number("cpuacct.usage").or_else(|| self.number("usage_usec")?.checked_mul(1000)),
@@ -74,7 +76,7 @@ impl Fields<'_> {
 }
 
 impl Sample {
-    /// `None` for any other line, and for one that was cut.
+    /// Parses a line of the sampler's output. Returns `None` if the line is truncated or is not a sample.
     pub fn read(line: &str) -> Option<Self> {
         let mut scopes: BTreeMap<&str, Fields<'_>> = BTreeMap::new();
         for word in line.strip_prefix("sample ")?.strip_suffix(" end")?.split(' ') {

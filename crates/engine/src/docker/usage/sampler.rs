@@ -1,6 +1,7 @@
-//! The sampler: a temporary global service without privileges, which prints the counters of its node.
+//! The sampler: a temporary, unprivileged global service that prints the usage counters of each node.
 //!
-//! It loops, because a service for each reading would push the evidence of an incident out of the 256 events that a manager remembers.
+//! The sampler runs in a loop. Creating a service for each reading would push the evidence of an incident out of the
+//! 256 events that a manager stores.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,11 +19,14 @@ use crate::docker::client::{Docker, filters};
 use crate::docker::error::DockerError;
 
 const SCRIPT: &str = include_str!("sampler.sh");
-/// The name goes on with the Unix time after which none of its tasks runs.
+/// The prefix of a sampler's service name. It is followed by the Unix time after which none of the sampler's tasks
+/// runs.
 const NAME: &str = "pinnace-usage-";
-/// A task that starts late, as on a node that comes back, ends this long after the sampler was made.
+/// Every sampler task ends at most this long after the sampler was created, even a task that starts late because its
+/// node was down.
 const LONGEST_LIFE: Duration = Duration::from_secs(590);
-/// It runs on nodes that are short of all of these. Limits reserve nothing, so it can start there.
+/// The sampler's CPU limit, in billionths of a CPU. The sampler has limits but no reservations, so that it can start on
+/// a node that is short of resources.
 const CPU_LIMIT: u64 = 500_000_000;
 const MEMORY_LIMIT: u64 = 64 << 20;
 const PROCESS_LIMIT: u64 = 32;
@@ -37,14 +41,14 @@ pub(crate) struct Sampler {
 
 pub(crate) enum SamplerTask {
     Starting,
-    /// With the id of the task.
+    /// The sampler's task is running. Holds the task's id.
     Running(String),
-    /// With the reason.
+    /// The sampler's task has stopped or cannot start. Holds the reason, for display.
     Ended(String),
 }
 
 impl Docker {
-    /// Starts a sampler, and removes those that have ended and were left behind.
+    /// Starts a sampler that runs for `life`. First removes any expired samplers that were left behind.
     pub(crate) async fn create_sampler(
         &self,
         image: &str,
@@ -62,7 +66,7 @@ impl Docker {
 
         let end = unix_time(now.after(LONGEST_LIFE));
         let name = format!("{NAME}{end}-{}", self.process().new_change());
-        // Each task compares the deadline with its own node's clock.
+        // Each task compares the deadline with its own node's clock, so allow for the fastest clock.
         let deadline = end + self.node_clocks().extremes().map_or(0, |(_, most)| most / 1000);
         let template = json!({
             "ContainerSpec": {

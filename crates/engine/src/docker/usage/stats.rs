@@ -1,4 +1,4 @@
-//! The statistics that an engine has of its own containers.
+//! Measures containers through their engine's statistics API.
 
 use futures_util::future::join_all;
 use pinnace_core::swarm::id::NodeId;
@@ -9,11 +9,12 @@ use super::Counters;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::error::DockerError;
 
-/// The engine gives 0 for the CPU time of a container that has ended, and where it counts none.
+/// Extracts the counters and their timestamp from a stats response. A CPU time of 0 counts as unknown, because the
+/// engine reports 0 for a stopped container and when it has no CPU accounting.
 fn read(stats: &Value) -> Option<(Counters, jiff::Timestamp)> {
     let cpu = &stats["cpu_stats"];
     let memory = &stats["memory_stats"];
-    // cgroup 1 has the sums under other names.
+    // With cgroup v1, the totals have the prefix `total_`.
     let files =
         |name: &str| memory["stats"][format!("total_{name}")].as_u64().or(memory["stats"][name].as_u64()).unwrap_or(0);
     let counters = Counters {
@@ -28,7 +29,8 @@ fn read(stats: &Value) -> Option<(Counters, jiff::Timestamp)> {
 }
 
 impl Docker {
-    /// Measures the containers that a query names on one node. Those that end meanwhile are left out.
+    /// Measures the usage of the query's containers on one node. Containers that stop during the measurement are left
+    /// out.
     pub(crate) async fn usage_on(&self, node: &NodeId, query: &UsageQuery) -> Result<Vec<(String, TaskUsage)>, String> {
         let engine = if *node == query.connected {
             self.clone()

@@ -1,4 +1,4 @@
-//! The rules about single values of a service spec.
+//! The engine's validation rules for single fields of a service spec.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -8,13 +8,12 @@ use serde_json::Value;
 
 use super::values_at;
 
-/// What the engine accepts in a field.
 enum Accepted {
-    /// One of these words, or the empty text.
+    /// The value must be one of these words, or empty.
     Words(&'static [&'static str]),
-    /// The same in upper or lower case.
+    /// The value must be one of these words in any letter case, or empty.
     WordsInAnyCase(&'static [&'static str]),
-    /// Zero, or at least this number.
+    /// The value must be zero, or at least this number.
     ZeroOrAtLeast(i64, Unit),
     Within(RangeInclusive<f64>),
     Outside(Range<i64>),
@@ -58,7 +57,8 @@ const fn failure_action(path: &'static str, key: &'static str, hint: &'static st
     Rule { path, key, accepted: Accepted::Words(&["pause", "continue", "rollback"]), hint }
 }
 
-/// The engine does not check the numbers in `rollback_config`. The Docker CLI checks `order` itself.
+/// The checks for single fields. There are none for the numbers in `rollback_config`, which the engine does not check,
+/// or for `order`, which the Docker CLI checks itself.
 const RULES: [Rule; 21] = [
     Rule {
         path: "/TaskTemplate/RestartPolicy/Condition",
@@ -106,7 +106,7 @@ const RULES: [Rule; 21] = [
     Rule {
         path: "/TaskTemplate/ContainerSpec/Healthcheck/Retries",
         key: "healthcheck.retries",
-        // The engine cuts the number to 32 bits, which makes these negative.
+        // The engine truncates the number to 32 bits, which makes this range negative.
         accepted: Accepted::Outside(1 << 31..1 << 32),
         hint: "write at most `2147483647`",
     },
@@ -147,7 +147,7 @@ impl Accepted {
         }
     }
 
-    /// Formats a value as a stack file would have it.
+    /// Formats a value from a spec in stack file notation, such as `10s` or `512M`.
     fn written(&self, value: &Value) -> String {
         match (self, value.as_i64()) {
             (Self::ZeroOrAtLeast(_, Unit::Nanoseconds), Some(nanos)) => {

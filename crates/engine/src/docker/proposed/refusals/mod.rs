@@ -1,7 +1,11 @@
-//! What the engine would refuse in the middle of a deploy.
+//! Predicts what the engine would reject in the middle of a deploy, so that the deploy can stop before its first write.
 //!
-//! No option overrides a refusal, so each rule must be certain. `tests/it/changes/deploys/refusals.rs` sends a case on each side
-//! of every rule to a real engine. What the Docker CLI refuses never gets here, and the planner checks what involves other services.
+//! No option overrides a refusal, so each rule must be certain. `tests/it/changes/deploys/refusals.rs` sends a valid
+//! and an invalid case for every rule to a real engine. Mistakes that the Docker CLI rejects never get here, and the
+//! planner checks conflicts between services.
+//!
+//! Start at `of_service`. `fields` checks single values, `networks` checks networks, and `templates` checks Go
+//! templates.
 
 mod fields;
 mod networks;
@@ -18,9 +22,9 @@ use serde_json::Value;
 use crate::docker::ServiceRevision;
 use crate::docker::spec_parts::NETWORKS;
 
-/// Lists why the engine would refuse a spec, each reason with the name of the service.
+/// Lists the reasons why the engine would reject a spec, each paired with the service's name.
 ///
-/// The engine has accepted whatever the service has `now`, so that is never a reason.
+/// A problem that the current spec (`now`) also has is ignored, because the engine has evidently accepted it.
 pub(super) fn of_service(spec: &Value, now: Option<&ServiceRevision>, networks: &Networks) -> Vec<(String, Problem)> {
     let name = spec["Name"].as_str().unwrap_or_default();
     let accepted = now.map(|now| of_spec(&now.spec, networks)).unwrap_or_default();
@@ -71,7 +75,7 @@ pub(super) fn size_limit(resource: Resource) -> Option<usize> {
     }
 }
 
-/// For a secret or config that does not exist yet.
+/// Returns the reason why the engine would refuse to create a secret or config: its size or its name.
 pub(super) fn of_resource(resource: Resource, spec: &Value) -> Option<Problem> {
     let limit = size_limit(resource)?;
     let size = spec["Data"].as_str().unwrap_or_default().trim_end_matches('=').len() * 3 / 4;
@@ -84,13 +88,13 @@ pub(super) fn of_resource(resource: Resource, spec: &Value) -> Option<Problem> {
 
 struct NameRule {
     longest: usize,
-    /// What is allowed between the letters and digits.
+    /// The punctuation that is allowed inside a name, between letters and digits.
     signs: &'static str,
 }
 
-/// Also the rule for networks.
+/// The engine's rule for the names of services and networks.
 const SERVICE_NAME: NameRule = NameRule { longest: 63, signs: "-_" };
-/// Also the rule for configs.
+/// The engine's rule for the names of secrets and configs.
 const SECRET_NAME: NameRule = NameRule { longest: 64, signs: "-_." };
 
 impl NameRule {
@@ -112,7 +116,7 @@ impl NameRule {
     }
 }
 
-/// Returns the values at a path, which leads through all entries of a list.
+/// Returns all non-null values at `path`. Where the path passes through a list, every entry is followed.
 fn values_at<'a>(spec: &'a Value, path: &str) -> Vec<&'a Value> {
     let entries = |value: &'a Value| value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
     let descend =

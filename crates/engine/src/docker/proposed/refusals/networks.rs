@@ -1,4 +1,4 @@
-//! The networks that the engine does not create, and those that a service cannot join.
+//! Predicts which networks the engine would refuse to create, and which networks a service cannot join.
 
 use ipnet::IpNet;
 use pinnace_core::text::problem::Problem;
@@ -8,14 +8,14 @@ use super::{SERVICE_NAME, values_at};
 use crate::docker::client::is_older;
 use crate::docker::{Docker, DockerError};
 
-/// The drivers whose networks exist on one node only, if a stack file creates them.
+/// The network drivers that create a network on only one node when a stack file uses them.
 const LOCAL_DRIVERS: [&str; 5] = ["bridge", "macvlan", "ipvlan", "host", "null"];
-/// The local networks that a service can join, because the swarm has a counterpart of each.
+/// The local networks that a service can still join, because the swarm has a predefined counterpart of each.
 const PREDEFINED: [&str; 2] = ["host", "bridge"];
-/// The first version of the API that refuses an address in place of a subnet.
+/// The first API version that rejects a subnet with host bits set, such as `10.0.0.1/24`.
 const EXACT_SUBNETS: &str = "1.44";
 
-/// The networks as the engine lists them.
+/// The engine's list of networks, plus the networks that the deploy will create.
 #[derive(Default)]
 pub(in crate::docker::proposed) struct Networks(pub(super) Vec<Value>);
 
@@ -24,7 +24,7 @@ impl Networks {
         Ok(Self(docker.get("reading the networks", "/networks").await?))
     }
 
-    /// Adds a network that the deploy creates, and returns why the engine would refuse it.
+    /// Records a network that the deploy will create, and returns the reasons why the engine would reject it.
     pub fn create(&mut self, spec: &Value, api: &str) -> Vec<Problem> {
         let name = spec["Name"].as_str().unwrap_or_default();
         let mut found = Vec::from_iter(SERVICE_NAME.refusal(spec));
@@ -48,7 +48,8 @@ impl Networks {
         self.0.iter().any(|network| network["Ingress"] == true)
     }
 
-    /// Says why a service cannot join a network. The target is an id if the swarm has the network, and otherwise a name.
+    /// Returns the reason why a service cannot join the network `target`, if any. `target` is an id if the swarm has
+    /// the network, and otherwise a name.
     pub(super) fn refusal_to_join(&self, target: &str) -> Option<Problem> {
         let network = self.0.iter().rfind(|network| network["Id"] == target || network["Name"] == target)?;
         let name = network["Name"].as_str()?;

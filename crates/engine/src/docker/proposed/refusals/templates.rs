@@ -1,6 +1,7 @@
-//! The engine reads `{{ }}` in a few fields as a Go template, and tries the template before it stores the spec.
+//! Finds invalid Go templates in a service spec. The engine expands `{{ }}` in a few fields, and rejects a spec whose
+//! templates fail.
 //!
-//! This is no interpreter. It finds the mistakes that are certain, and lets anything else pass.
+//! This is not a template interpreter. It reports only definite mistakes, and accepts everything else.
 
 use pinnace_core::text::problem::Problem;
 use serde_json::Value;
@@ -8,7 +9,7 @@ use serde_json::Value;
 use super::values_at;
 use crate::docker::spec_parts::ENVIRONMENT;
 
-/// The fields beside the environment that may have a template, each with its name in a stack file.
+/// The fields other than environment variables that may contain a template, as pairs of path and stack file key.
 const FIELDS: [(&str, &str); 5] = [
     ("/TaskTemplate/ContainerSpec/Hostname", "hostname"),
     ("/TaskTemplate/ContainerSpec/Mounts/Source", "volumes.source"),
@@ -17,7 +18,8 @@ const FIELDS: [(&str, &str); 5] = [
     ("/TaskTemplate/ContainerSpec/Mounts/VolumeOptions/DriverConfig/Options", "volumes.driver_opts"),
 ];
 
-/// The engine tries a template without the labels of the service, so `.Service.Labels.KEY` always fails.
+/// The placeholders that a template may use. `.Service.Labels.KEY` is not among them, because the engine validates
+/// templates without the service's labels.
 const PLACEHOLDERS: [&str; 11] = [
     ".Service.ID",
     ".Service.Name",
@@ -32,9 +34,9 @@ const PLACEHOLDERS: [&str; 11] = [
     ".Expand",
 ];
 
-/// The words that open a block, which needs an `end`.
+/// The Go template keywords that open a block, which needs a matching `end`.
 const BLOCKS: [&str; 5] = ["if", "with", "range", "define", "block"];
-/// The functions that may skip an argument.
+/// The Go template functions that short-circuit, so an invalid argument may never be evaluated.
 const LAZY: [&str; 2] = ["and", "or"];
 const OTHER_WORDS: [&str; 26] = [
     "else", "end", "break", "continue", "template", "nil", "true", "false", "call", "html", "index", "slice", "js",
@@ -54,7 +56,7 @@ pub(super) fn refusals(spec: &Value) -> Vec<Problem> {
     for (path, key) in FIELDS {
         for value in values_at(spec, path) {
             places.extend(value.as_str().filter(|text| fails(text)).map(|text| format!("`{key}: {text}`")));
-            // Likewise an option of a volume.
+            // A volume option may also be a password, so only its name is shown.
             let members = value.as_object().into_iter().flatten();
             let failing = members.filter(|(_, text)| text.as_str().is_some_and(fails));
             places.extend(failing.map(|(name, _)| format!("`{key}.{name}`")));
@@ -70,7 +72,7 @@ fn fails(text: &str) -> bool {
         |action: &&Vec<&str>| !action.contains(&"else") && action.iter().any(|word| BLOCKS.contains(word));
     let opened = action_words.iter().filter(opens_block).count();
     let ended = words.iter().filter(|word| **word == "end").count();
-    // In a block, the dot may be something else, and the engine may never get there.
+    // Inside a block, the dot may refer to something else, and the engine may never evaluate the block.
     let runs_every_word = opened == 0 && !words.iter().any(|word| LAZY.contains(word));
 
     let is_unknown = |word: &&str| match word.chars().next() {
@@ -84,7 +86,7 @@ fn fails(text: &str) -> bool {
     opened != ended || action_words.iter().any(Vec::is_empty) || words.iter().any(is_unknown)
 }
 
-/// True for a placeholder, for the beginning of one (`.Node`), and for a number (`.5`).
+/// True if `word` is a known placeholder, a parent of one such as `.Node`, or a number such as `.5`.
 fn is_placeholder(word: &str) -> bool {
     let begins = |known: &&str| known.strip_prefix(word).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
     !word[1..].starts_with(|c: char| c.is_alphabetic() || c == '_') || PLACEHOLDERS.iter().any(begins)
@@ -94,7 +96,7 @@ fn is_name(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Splits each `{{ }}` into its words; `None` if one is not closed.
+/// Splits each `{{ }}` action in `text` into words. Returns `None` if an action is not closed.
 fn split_actions(mut text: &str) -> Option<Vec<Vec<&str>>> {
     let mut action_words = Vec::new();
     while let Some((_, mut rest)) = text.split_once("{{") {
@@ -113,7 +115,8 @@ fn split_actions(mut text: &str) -> Option<Vec<Vec<&str>>> {
     Some(action_words)
 }
 
-/// Measures the comment, quoted text, name or single sign at the start of a text.
+/// Returns the length in bytes of the first token in a Go template action: a comment, quoted string, name or
+/// punctuation mark. Returns `None` if the token is not terminated.
 fn word_length(text: &str) -> Option<usize> {
     let mut rest = text.char_indices();
     let (_, first) = rest.next()?;
@@ -129,7 +132,7 @@ fn word_length(text: &str) -> Option<usize> {
             }
         }
     }
-    // The fields in `(.Node).ID` belong to the bracket.
+    // In `(.Node).ID`, the field names are part of the closing parenthesis's token.
     let has_fields = is_name(first) || matches!(first, '.' | '$' | ')');
     Some(rest.find(|(_, c)| !has_fields || !(is_name(*c) || *c == '.')).map_or(text.len(), |(at, _)| at))
 }
