@@ -1,14 +1,14 @@
-//! The words for what other tools did to services, for verbs and screens.
+//! Describes the edits that other tools made to service specs, for commands and the console.
 
 use crate::journal::ServiceAction;
 use crate::plan::counted_replicas;
 use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SettingChange, SpecDifference, SpecPart};
 use crate::text::clean;
 
-/// The most names that are listed for one field.
+/// The maximum number of names listed for one edited field, such as the names of environment variables.
 const MOST_NAMES: usize = 4;
 
-/// The words for the parts of a service's spec.
+/// Maps JSON paths in a service spec to the names that users see.
 const PARTS: [(&str, &str); 24] = [
     ("/EndpointSpec", "ports"),
     ("/Labels", "labels"),
@@ -36,7 +36,7 @@ const PARTS: [(&str, &str); 24] = [
     ("/TaskTemplate/ContainerSpec/User", "user"),
 ];
 
-/// Returns the word for what was done to a service.
+/// Returns the verb that the history shows for an action, such as `scaled` if only the replica count was edited.
 pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'static str {
     match (action, edits) {
         (ServiceAction::Created, _) => "created",
@@ -47,18 +47,18 @@ pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'
     }
 }
 
-/// Leaves out the label in which `docker stack deploy` repeats the image, unless nothing else has changed.
+/// Filters out the edit of the label in which `docker stack deploy` repeats the image, unless it is the only edit.
 pub(crate) fn worth_naming(edits: &[SpecDifference]) -> impl Iterator<Item = &SpecDifference> {
     edits.iter().filter(move |edit| edits.len() == 1 || !edit.is_stack_image_label())
 }
 
-/// Describes edits in one line, the number of replicas first.
+/// Describes spec edits in one line, starting with any change of the replica count.
 pub(crate) fn describe_edits(edits: &[SpecDifference]) -> String {
     let (replicas, others): (Vec<_>, Vec<_>) = worth_naming(edits).partition(|edit| edit.path == REPLICAS);
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }
 
-/// Names an edit in a word or two.
+/// Returns a short name for the edited field, such as `replicas` or `environment`.
 pub(crate) fn edit_word(edit: &SpecDifference) -> &str {
     match edit.path.as_str() {
         REPLICAS => "replicas",
@@ -72,13 +72,15 @@ pub fn field_word(path: &str) -> &str {
     known.unwrap_or_else(|| path.rsplit('/').next().unwrap_or_default())
 }
 
-/// Like [`part_words`], but with the values of settings that have no name: `resources` and `memory 64 MiB → 1 GiB`.
+/// Describes a changed part of a spec as a pair of its kind and its details. Unlike [`part_words`], the details include
+/// the values of settings, as in `resources` and `memory 64 MiB → 1 GiB`.
 pub(crate) fn part_with_values(part: &PartDifference<'_>) -> (String, String) {
     let (word, name) = part_words(part);
     (word, name + &SettingChange::describe_all(&part.settings()))
 }
 
-/// Returns the word for a part, and its name: `environment` and `DB_URL`, `secret` and `db_pw_v2 → v3`.
+/// Describes a changed part of a spec as a pair of its kind and its name, such as `environment` and `DB_URL`, or
+/// `secret` and `db_pw_v2 → v3`.
 pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
     let PartKey { path, name } = part.key;
     let word = field_word(path);
@@ -94,17 +96,17 @@ pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
     (clean(word), name)
 }
 
-/// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.
+/// Strips the leading words that `name` shares with `other`. For example, `db_pw_v3` becomes `v3` next to `db_pw_v2`.
 fn own_end<'a>(other: &str, name: &'a str) -> &'a str {
     let ends = name.match_indices(['_', '-', '.']).map(|(at, _)| at + 1);
-    // A version stays whole.
+    // Do not split a version number such as `1.2` at its dots.
     let ends =
         ends.filter(|end| !name[..*end].strip_suffix('.').is_some_and(|before| before.ends_with(char::is_numeric)));
     let shared = ends.take_while(|end| *end < name.len() && other.starts_with(&name[..*end])).last();
     &name[shared.unwrap_or(0)..]
 }
 
-/// Describes an edit with so many names at most.
+/// Describes one spec edit, such as `environment (DB_URL)`, listing at most `most` names.
 pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
     if let Some((before, after)) = edit.before.zip(edit.after) {
         return format!("{} → {}", counted_replicas(before), counted_replicas(after));

@@ -1,5 +1,19 @@
-//! What happened to services and nodes. `past` lists the deploys of a service, and `evidence` says how each fared. The rollback's
-//! target, its candidates and the diagnosis read that list.
+//! Reconstructs what happened to services and nodes, whether pinnace or another tool did it.
+//!
+//! This module stores nothing. It joins the journal, the tasks and Docker's events into the deploys of a service and
+//! the events of a swarm. The `journal` module, in contrast, defines what pinnace stores about its own changes.
+//!
+//! Start at `Past::of`, which lists the deploys of one service. Rollback targets, the console's rollback list, the
+//! report of a change and the diagnosis all read that list and the evidence about it.
+//!
+//! - `past/` builds the list of deploys.
+//! - `evidence/` judges whether each image and revision worked.
+//! - `targets/` chooses what a rollback restores.
+//! - `releases/` decides which releases are stored and kept.
+//! - `events/` detects what happened without pinnace, and builds the timeline of a cluster.
+//! - `divergence/` finds services that have drifted from a pin, or whose rollback was undone.
+//! - `images/` tracks which nodes had an image, and images that were rebuilt on a node.
+//! - `edit_description.rs` describes spec edits, and `tag_versions.rs` finds the versions behind a moving tag.
 
 mod divergence;
 mod edit_description;

@@ -1,4 +1,5 @@
-//! The versions behind the builds of a service's moving tag, from the registry or else from the journal.
+//! Finds the version numbers behind the builds of a moving tag such as `latest`, from the registry or else from the
+//! journal.
 
 use crate::image::registry::Facts;
 use crate::image::version_tags::version_of;
@@ -8,7 +9,8 @@ use crate::reference::{Digest, ImageRef};
 use crate::swarm::{GroupKey, Service};
 use crate::world::World;
 
-/// Compares the build in `running` with another build of its tag. Returns `None` if the tag is fixed, or neither version is known.
+/// Returns the versions of the `running` build and of another build of the same tag. Returns `None` if the tag is not a
+/// moving tag, or if neither version is known.
 pub(crate) fn tag_versions(
     world: &World,
     facts: &Facts,

@@ -1,7 +1,8 @@
-//! The audit of the journal: entries that cannot be read or that contradict others, what each of them harms, and what a
-//! repair may do about it.
+//! Finds journal entries that are unreadable or contradict other entries, and describes the harm and the repair for
+//! each. Start at [`audit`].
 //!
-//! A repair never removes a change that may be running, the record with the pins in force, or what a newer pinnace wrote.
+//! A repair never removes a change that may be running, the record with the current pins, or anything that a newer
+//! pinnace wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,17 +14,17 @@ use crate::swarm::{ChangeId, GroupKey};
 use crate::text::command::Command;
 use crate::time::Time;
 
-/// The size from which a log is larger than any that pinnace writes, in bytes.
+/// A log above this size in bytes counts as faulty, because pinnace never writes one that large.
 const LARGE_LOG: usize = 128 * 1024;
 
-/// One config of the journal, as far as it can be read.
+/// A Docker config of the journal, parsed as far as possible for the audit.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AuditedConfig {
     pub id: String,
     pub name: String,
-    /// The config's version index.
+    /// Docker's version index of the config.
     pub index: u64,
-    /// The size of its data, in bytes.
+    /// The size of the config's data, without its name and labels.
     bytes: usize,
     pub(crate) content: AuditedContent,
 }
@@ -31,7 +32,8 @@ pub struct AuditedConfig {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum AuditedContent {
     Ticket(Box<ChangeTicket>),
-    /// A ticket that this version leaves out, with the reason, and the group and number of its name.
+    /// A ticket that this version ignores for the reason `why`. The group hash and the number come from the config's
+    /// name.
     BadTicket {
         why: String,
         group: String,
@@ -39,46 +41,45 @@ pub(crate) enum AuditedContent {
     },
     Record(Box<ChangeRecord>),
     BadRecord(String),
-    /// Any object of a higher version; of a ticket, the part that this version can read.
+    /// An entry in a newer format. For a ticket, the value is the part that this version can read.
     Newer(Option<Box<ChangeTicket>>),
     Log,
 }
 
-/// The repair of a faulty entry.
+/// What a repair does with a faulty journal entry.
 #[derive(Clone, Debug, PartialEq)]
 pub enum JournalRepair {
-    /// The entry is removed: nothing needs it.
+    /// Remove the entry, because nothing needs it.
     Remove,
-    /// The record is written again, as this machine's log has it.
+    /// Write the record again, from this copy in the local log.
     Restore(Box<ChangeRecord>),
-    /// The entry stays; holds the advice for the operator.
+    /// Leave the entry alone, and show this advice to the operator.
     Keep(String),
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultyEntry {
-    /// The name of the config.
+    /// The name of the Docker config that is faulty or missing.
     pub config: String,
-    /// The config's id and version index; `None` if the config does not exist.
+    /// The config's id and version index, or `None` if the config is missing.
     pub stored: Option<(String, u64)>,
-    /// The fault, as a clause about the config.
+    /// What is wrong with the entry, such as "the record belongs to no change".
     pub why: String,
-    /// The harm, as a sentence without its full stop.
+    /// The consequence of the fault, as a sentence without a full stop.
     pub harm: String,
-    /// The action that a repair takes.
     pub repair: JournalRepair,
 }
 
-/// The place of the journal's entries; it decides the commands for an operator.
+/// Where the journal is stored. This decides which shell commands are suggested to an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JournalPlace {
     Swarm,
-    /// The files of this folder.
+    /// The journal is stored as JSON files in this folder.
     Folder(String),
 }
 
 impl JournalPlace {
-    /// Names an entry, with the noun for it.
+    /// Returns `config NAME` or `file PATH` for a journal entry, for use in messages.
     pub fn name(&self, entry: &str) -> String {
         match self {
             Self::Swarm => format!("config {entry}"),
@@ -93,7 +94,7 @@ impl JournalPlace {
         }
     }
 
-    /// Leaves an entry to the operator, with the commands.
+    /// Returns a repair that keeps the entry, with the commands that let an operator inspect and remove it.
     fn by_hand(&self, entry: &str, what: &str) -> JournalRepair {
         let look = match self {
             Self::Swarm => format!("`docker config inspect {entry}`"),
@@ -107,7 +108,7 @@ impl JournalPlace {
 }
 
 impl AuditedConfig {
-    /// Parses a config; `None` if it does not belong to the journal.
+    /// Parses a Docker config. Returns `None` if the config does not belong to the journal.
     pub fn read(
         id: &str,
         index: u64,
@@ -171,8 +172,7 @@ fn record(data: &[u8]) -> AuditedContent {
     }
 }
 
-/// Returns the faulty entries, by the names of their configs. `known` returns the record of a change as this machine's
-/// log has it.
+/// Returns the faulty journal entries, sorted by config name. `known` looks up a change's record in the local log.
 pub fn audit(
     stored: &[AuditedConfig],
     place: &JournalPlace,
@@ -204,16 +204,17 @@ pub fn audit(
 struct Audit<'a, F> {
     tickets: BTreeMap<&'a str, BTreeMap<u64, (&'a AuditedConfig, &'a ChangeTicket)>>,
     records: BTreeMap<&'a str, &'a AuditedConfig>,
-    /// The changes that a ticket names, also one of a newer pinnace: its record may have the format of this version.
+    /// The ids of all changes that have a ticket. Tickets of a newer pinnace count too, because their records may be in
+    /// this version's format.
     changes: BTreeSet<&'a str>,
-    /// The newest number of each group, by the hash of its text.
+    /// The highest change number of each group, by group hash.
     numbers: BTreeMap<&'a str, u64>,
     place: &'a JournalPlace,
     known: F,
 }
 
 impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
-    /// Returns the tickets of a change that its record describes, or all of them if the record cannot be read.
+    /// Iterates over all valid tickets that refer to this change id.
     fn tickets_of(&self, change: &str) -> impl Iterator<Item = &'a ChangeTicket> {
         self.tickets
             .values()
@@ -226,7 +227,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         self.numbers.get(group).copied().unwrap_or(0)
     }
 
-    /// Returns whether a change's pins are in force: it is the newest of its group that is done.
+    /// True if the change's pins are the current ones, because it is the group's newest change that is done.
     fn is_in_force(&self, ticket: &ChangeTicket) -> bool {
         use crate::change::ChangeState::Done;
         let tickets =
@@ -256,7 +257,8 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             AuditedContent::Ticket(ticket) => self.misplaced(ticket)?,
             AuditedContent::BadRecord(why) => self.bad_record(one, why),
             AuditedContent::Record(record) => {
-                // A record whose claim was refused goes with the next change; nothing removes one that no change can claim.
+                // A record whose claim was refused is pruned after the next change. Nothing prunes a record that no
+                // change could claim.
                 let is_usual = record.plan.parent <= self.newest(&record.plan.group.hash());
                 let is_claimed = self.changes.contains(record.change.as_str());
                 if is_claimed || is_usual || record.plan.kind == PlanKind::ExternalDeploy {
@@ -274,7 +276,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         Some(FaultyEntry { config: one.name.clone(), stored, why, harm, repair })
     }
 
-    /// Returns the fault of a ticket whose record is that of another change.
+    /// Returns the reason, harm and repair for a ticket that points to the record of another change.
     fn misplaced(&self, ticket: &ChangeTicket) -> Option<(String, String, JournalRepair)> {
         let AuditedContent::Record(record) = &self.records.get(ticket.change.as_str())?.content else { return None };
         (!ticket.is_described_by(record)).then(|| {
@@ -282,7 +284,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             let why =
                 format!("the entry points to the record of change {} of {}", of.parent.saturating_add(1), of.group);
             let is_in_force = self.is_in_force(ticket);
-            // If the record has a ticket of its own, this one is a copy. Otherwise the record may be the false one.
+            // If the record has a ticket of its own, this ticket is a copy. Otherwise the record may be the wrong one.
             let is_copy = self.tickets_of(&ticket.change).any(|other| other.is_described_by(record));
             let repair = if is_copy || (ticket.labels.state.is_terminal() && !is_in_force) {
                 JournalRepair::Remove
@@ -297,7 +299,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
     fn bad_record(&self, one: &AuditedConfig, why: &str) -> (String, String, JournalRepair) {
         let change = one.name.trim_start_matches(RECORD);
         let why = format!("the record cannot be read: {why}");
-        // Of several tickets that name it, the one that matters most decides.
+        // If several tickets refer to the record, the most important ticket decides.
         let weight = |ticket: &&ChangeTicket| (!ticket.labels.state.is_terminal(), self.is_in_force(ticket));
         let Some(ticket) = self.tickets_of(change).max_by_key(weight) else {
             let is_newer = self.changes.contains(change);
@@ -319,7 +321,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         (why, harm, repair)
     }
 
-    /// Returns the fault of a change without a record.
+    /// Returns a faulty entry if the ticket's record is missing.
     fn without_record(&self, ticket: &ChangeTicket) -> Option<FaultyEntry> {
         if self.records.contains_key(ticket.change.as_str()) {
             return None;
@@ -352,7 +354,7 @@ const NO_HARM: &str = "none, except for the space used: pinnace ignores the entr
 
 const UPDATE: &str = "upgrade pinnace: this version does not modify entries of a newer one";
 
-/// Describes what a change without a readable record harms.
+/// Describes the consequences if a change has no readable record.
 fn harm_of(ticket: &ChangeTicket, is_in_force: bool) -> String {
     let group = &ticket.labels.group;
     if !ticket.labels.state.is_terminal() {
@@ -381,7 +383,7 @@ mod tests {
         format!("change-{seq}")
     }
 
-    /// A ticket as pinnace writes it, changed by `edit` before it is stored.
+    /// Returns a valid ticket whose labels were modified by `edit`.
     fn ticket_with(seq: u64, state: ChangeState, edit: impl FnOnce(&mut BTreeMap<String, String>)) -> AuditedConfig {
         let labels = TicketContent {
             group: group().to_string(),
@@ -422,7 +424,7 @@ mod tests {
         stored(&change(seq).as_str().into(), &serde_json::to_vec(&record_of(seq)).unwrap())
     }
 
-    /// Returns the faults in one word each, with the ends of their configs' names.
+    /// Returns each fault as the end of its config's name and one word.
     fn faults(stored: &[AuditedConfig], known: &[u64]) -> Vec<(String, &'static str)> {
         let known = |id: &str| known.iter().map(|seq| record_of(*seq)).find(|record| record.change == id);
         let word = |fault: FaultyEntry| {

@@ -1,7 +1,9 @@
-//! Two operators at once: unfinished changes that touch the same tasks, and nodes that left.
+//! Detects conflicts between operators: unfinished changes that affect the same tasks, and nodes that became
+//! unavailable.
 //!
-//! A change of services and one of nodes have different claims. So each reads the changes of the other kind after its own
-//! claim, before each update: of two that begin at the same time, at least one finds the other.
+//! A change to services and a change to nodes claim different groups, so neither blocks the other. Instead, after its
+//! own claim and before each update, each change reads the changes of the other kind. If two changes begin at the same
+//! time, at least one of them finds the other.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +14,7 @@ use crate::plan::{Plan, Step};
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, ServiceId};
 use crate::text::clean;
 
-/// A reason to ask before the next update: something that began since the plan was made.
+/// Something that happened after the plan was made, and that the operator is asked about before the next update.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interference {
     pub concern: Concern,
@@ -20,8 +22,8 @@ pub struct Interference {
 }
 
 impl Interference {
-    /// Returns the interference of another group's change with the steps of a plan; `None` if it has ended, or touches none
-    /// of their tasks. Without its record, it may touch them all.
+    /// Checks whether another group's change affects the tasks of `steps`. Returns `None` if that change has ended or
+    /// affects none of them. Without its record, the change is assumed to affect any task that it could.
     pub fn of_change(
         group: &GroupKey,
         steps: &[Step],
@@ -44,7 +46,8 @@ impl Interference {
         Some(Self { concern: Concern::OtherChange(ticket.change.clone()), text: clean(&text) })
     }
 
-    /// Returns an interference for each host of a step's tasks that runs none now: it was drained, is down or left the swarm.
+    /// Returns an interference for each of the step's nodes that can no longer run tasks, because it was drained, is
+    /// down or left the swarm.
     pub fn of_nodes(step: &Step, nodes: &[Node]) -> Vec<Self> {
         let mut found = Vec::new();
         for host in step.hosts.split(',').filter(|host| !host.is_empty()) {
@@ -62,21 +65,21 @@ impl Interference {
 }
 
 impl Plan {
-    /// Returns whether an unfinished change blocks the plan, or touches the same tasks.
+    /// True if an unfinished change blocks the plan or affects the same tasks.
     pub fn waits_for_change(&self) -> bool {
         self.findings.iter().any(|finding| finding.is(Code::ChangeUnfinished) || finding.is(Code::ConcurrentChange))
     }
 }
 
-/// Returns whether an unfinished change can touch tasks of a group's plan: one of the two changes nodes, the other does
-/// not. A change that was released before its first update does nothing.
+/// True if the ticket's change is unfinished and could affect the tasks of a plan for `group`. That requires exactly
+/// one of the two to change nodes. A change that was released before its first update does not count.
 pub fn may_touch(group: &GroupKey, ticket: &ChangeTicket) -> bool {
     let is_released = ticket.labels.owner.is_empty() && ticket.is_unbegun();
     let is_of_nodes = ticket.group_hash == GroupKey::nodes().hash();
     !ticket.labels.state.is_terminal() && !is_released && is_of_nodes != (group.kind == GroupKind::Nodes)
 }
 
-/// Returns the ids of the services whose tasks some steps replace, stop or start.
+/// Returns the services whose tasks the steps replace, stop or start.
 pub(crate) fn touched_services(steps: &[Step]) -> BTreeSet<&ServiceId> {
     steps.iter().filter(|step| step.action.is_active()).flat_map(Step::touched).collect()
 }
@@ -144,7 +147,7 @@ mod tests {
             (scale("api", 2), Running, "x", drain.clone(), false),
             (drain.clone(), Running, "x", scale("api", 2), false),
             (drain.clone(), Done, "x", scale("web", 2), false),
-            // It was released before its first update.
+            // The change was released before its first update.
             (drain.clone(), Detached, "", scale("web", 2), false),
             (node("a", NodeAction::Demote), Running, "x", scale("web", 2), false),
             (scale("web", 2), Running, "x", node("a", NodeAction::Pause), false),
@@ -201,7 +204,7 @@ mod tests {
         for (now, wanted) in [
             (nodes("a", |_| ()), None),
             (nodes("b", drained), None),
-            // It keeps its tasks.
+            // A paused node keeps its tasks.
             (nodes("a", |node| node.availability = Availability::Pause), None),
             (nodes("a", drained), Some("the node was drained")),
             (nodes("a", |node| node.state = NodeState::Down), Some("the node is down")),

@@ -1,9 +1,8 @@
-//! External deploys: images that ran well in a service but were not deployed by a change, recorded when
-//! observed.
+//! Stores external deploys: images that were observed working in a service, but that pinnace did not deploy.
 //!
-//! A record of kind `seen` holds the observations of one group at one time, one step per service. It has no
-//! ticket, because nothing was changed and nothing was claimed. A watching console writes the same record to
-//! its local log.
+//! A record of kind `seen` holds the observations of one group at one time, with one step per service. The record has
+//! no ticket, because nothing was changed or claimed. A watching console writes the same kind of record to its local
+//! log.
 
 use serde_json::Value;
 
@@ -13,36 +12,35 @@ use crate::reference::Digest;
 use crate::swarm::{ChangeId, EditableFields, ServiceId, SpecField, UntouchedHash};
 use crate::time::Time;
 
-/// One external deploy: a service that was observed running well with its image.
+/// An observation that a service worked with an image or revision that another tool deployed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExternalDeploy {
-    /// The id of the record that holds the observation.
+    /// The id of the journal record that stores this observation.
     pub record: ChangeId,
     pub service_id: ServiceId,
-    /// The service's name.
     pub service: String,
-    /// The member that the service belonged to.
+    /// The name of the group member that the service belonged to.
     pub member: String,
-    /// The host names of its tasks' nodes, joined by commas.
+    /// The host names of the nodes that ran the service's tasks, joined by commas.
     pub node: String,
-    /// The editable fields of its spec: image, platforms and force counter.
+    /// The image, the platforms and the force counter in the service's spec.
     pub editable_fields: EditableFields,
-    /// The image's digest; `None` if only a tag was known.
+    /// `None` if the image was known only by its tag.
     pub digest: Option<Digest>,
-    /// The hash of all other fields of its spec.
+    /// The hash of the service's spec without the editable fields.
     pub rest: UntouchedHash,
-    /// The hash of its task template; `None` if an older pinnace recorded it.
+    /// The hash of the service's task template. `None` if an older pinnace wrote the record.
     pub template: Option<UntouchedHash>,
-    /// Set if it had completed as a job.
+    /// True if the service was a one-off service that had completed.
     pub is_job: bool,
-    /// The time of the observation, by the observing machine's clock.
+    /// When the service was observed, by the observing machine's clock.
     pub at: Option<Time>,
-    /// The operator on whose behalf it was recorded; empty if the record does not say.
+    /// The operator who recorded the observation, or empty if the record names none.
     pub by: String,
 }
 
 impl ExternalDeploy {
-    /// Returns the step that holds the observation in a record.
+    /// Converts the observation to the plan step that stores it in a record.
     pub(crate) fn unit(&self) -> Step {
         let image = SpecImage { image: self.editable_fields.image.clone(), digest: self.digest.clone() };
         let mut extra = UnknownKeys::new();
@@ -82,8 +80,7 @@ impl ExternalDeploy {
     }
 }
 
-/// Returns the external deploys in a record; empty if the record is of another kind, or of another protocol
-/// version.
+/// Returns the external deploys in a record. Empty if the record is of another kind, or has a newer format.
 pub fn sightings(record: &ChangeRecord) -> Vec<ExternalDeploy> {
     if record.plan.kind != PlanKind::ExternalDeploy || record.v > VERSION {
         return Vec::new();

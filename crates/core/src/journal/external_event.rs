@@ -1,6 +1,10 @@
-//! Events of the cluster that no change of pinnace explains, as this machine saw them: what other tools did to services,
-//! rollbacks by the engine, nodes that were drained, lost or came back, services in trouble, and registries that did not
-//! answer. They are kept in the local log.
+//! Defines the cluster events that pinnace did not cause, as this machine observed them. They are kept in the local
+//! log.
+//!
+//! Events cover edits by other tools, Docker's automatic rollbacks, nodes that were drained, lost or recovered,
+//! unhealthy services and unreachable registries.
+//!
+//! Start at [`ExternalEvent`]. The same event is found again at each check, so `KnownEvents` filters out repeats.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,108 +13,110 @@ use serde::{Deserialize, Serialize};
 use crate::swarm::{GroupKey, HealthState, NodeId, Service, ServiceId, SpecDifference};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
-/// One thing that happened in the cluster outside of all changes.
+/// Something that happened in the cluster and was not caused by a pinnace change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalEvent {
-    /// The time of the event, by this machine's clock.
+    /// When the event happened, by this machine's clock.
     pub at: Time,
-    /// The same time as the engine wrote it, whatever the clocks say; `None` if the engine does not say when it happened.
+    /// The event's time as Docker wrote it, without correcting for the clock offset. `None` if Docker gives no time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine_at: Option<SwarmTime>,
-    /// Set if the engine does not say when it happened: `at` is then a later time, such as that at which this machine saw it.
+    /// True if Docker gives no time for the event. `at` is then an upper bound, such as when this machine noticed the
+    /// event.
     #[serde(default)]
     pub is_seen_time: bool,
-    /// The author, as far as it is known; empty if it is not.
+    /// The tool that caused the event, or empty if unknown.
     #[serde(default)]
     pub by: String,
     #[serde(flatten)]
     pub what: ExternalEventKind,
 }
 
-/// The kinds of things that happen outside of changes. The fields about a service are those of [`EventService`], with its name in
-/// `service`.
+/// What happened in an external event. Variants about a service have the fields of [`EventService`], with the service's
+/// name in `service`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum ExternalEventKind {
-    /// Another tool gave a service another image.
+    /// Another tool changed a service's image.
     Deployed {
         group: GroupKey,
         service_id: ServiceId,
         service: String,
         member: String,
-        /// The image reference before.
+        /// The image before the deploy.
         from: String,
-        /// The image reference after.
+        /// The image after the deploy.
         to: String,
-        /// What else the same update changed.
+        /// What the same update changed besides the image.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         edits: Vec<SpecDifference>,
     },
-    /// Another tool created or removed a service, or edited it and left its image.
+    /// Another tool created or removed a service, or edited it without changing the image.
     Service {
         group: GroupKey,
         service_id: ServiceId,
         service: String,
         member: String,
-        /// What was done.
         action: ServiceAction,
-        /// The image reference of the service then; empty if it is not known.
+        /// The service's image at the time of the event, or empty if unknown.
         image: String,
-        /// What an edit changed; [`FORCE`](crate::swarm::FORCE) comes last.
+        /// The edited spec fields. A forced restart is listed last, as [`FORCE`](crate::swarm::FORCE).
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         edits: Vec<SpecDifference>,
-        /// A number for the spec that an edit led to, which tells it from others of the same parts; `None` if it is not known.
+        /// A number that identifies the resulting spec, to tell apart successive edits of the same fields. `None` if
+        /// unknown.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         revision: Option<u64>,
     },
-    /// The engine rolled a service's update back automatically.
+    /// Docker automatically rolled back a service's update.
     EngineRolledBack {
         group: GroupKey,
         service_id: ServiceId,
         service: String,
         member: String,
-        /// The image reference after the rollback.
+        /// The image that the rollback restored.
         to: String,
     },
-    /// A node takes other work than before, or none; or a client changed its role or labels.
+    /// A node's state or availability changed, or a client changed the node's role or labels.
     Node {
         id: NodeId,
-        /// The host name.
+        /// The node's host name.
         name: String,
-        /// The condition since then: `drained`, `paused`, `down` or `active`; or else what was done: `promoted`, `demoted` or
-        /// `labelled`.
+        /// The node's new condition (`drained`, `paused`, `down` or `active`), or the edit that was made (`promoted`,
+        /// `demoted` or `labelled`).
         condition: String,
-        /// A number for the labels that an edit led to, which tells it from other edits of them; `None` for all else.
+        /// A number that identifies the resulting labels, to tell apart successive label edits. `None` for other node
+        /// events.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         revision: Option<u64>,
     },
-    /// A service came into trouble, or out of it.
+    /// A service became unhealthy, or recovered.
     Health {
         group: GroupKey,
         service_id: ServiceId,
         service: String,
         member: String,
-        /// The state since then, in the words of [`HealthState::label`](crate::swarm::HealthState::label).
+        /// The service's new health state, as a [`HealthState::label`](crate::swarm::HealthState::label).
         state: String,
-        /// The cause as far as it was known then; empty if it was not.
+        /// The cause of the problem as known at the time, or empty if unknown.
         #[serde(default)]
         cause: String,
-        /// Set if it may have begun before the time of the event, when nobody watched.
+        /// True if the state may have begun before the event's time, while nobody was watching.
         #[serde(default, rename = "is_least", skip_serializing_if = "std::ops::Not::not")]
         or_earlier: bool,
     },
-    /// A registry that services run from stopped answering this machine, or answers again.
+    /// A registry of the cluster's images became unreachable from this machine, or reachable again.
     Registry {
         host: String,
         /// `unreachable` or `reachable`.
         condition: String,
-        /// The error of the first attempt that failed; empty if it answers.
+        /// The error of the last failed request before the event, or empty if the registry is reachable.
         #[serde(default)]
         cause: String,
     },
 }
 
-/// What a client did to a service, other than to deploy an image.
+/// What another tool did to a service, apart from changing its image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ServiceAction {
@@ -124,23 +130,24 @@ pub struct EventService<'a> {
     pub group: &'a GroupKey,
     pub id: &'a ServiceId,
     pub name: &'a str,
-    /// The member of the group that the service belongs to.
+    /// The name of the group member that the service belongs to.
     pub member: &'a str,
 }
 
-/// The time of an event, as far as it is known.
+/// When an event happened, by both clocks, and whether that time is exact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EventTime {
     /// The time by this machine's clock.
     pub(crate) at: Time,
-    /// The time as the engine wrote it.
+    /// The time as Docker wrote it, or `None` if Docker gives no time.
     pub(crate) engine_at: Option<SwarmTime>,
-    /// Set if it happened then or earlier.
+    /// True if `at` is only an upper bound, because the exact time is unknown.
     pub(crate) is_seen_time: bool,
 }
 
 impl EventTime {
-    /// Returns the times of both by one clock: that of this machine may have been corrected since.
+    /// Returns the times of `self` and `other` on the same clock. Docker's times are preferred, because this machine's
+    /// clock may have been corrected in between.
     pub(super) fn with(self, other: Self) -> (Time, Time) {
         match self.engine_at.zip(other.engine_at) {
             Some((own, others)) => (self.at, ClockOffset::between(own, self.at).to_local(others)),
@@ -148,51 +155,52 @@ impl EventTime {
         }
     }
 
-    /// Returns whether both happened within a moment.
+    /// True if the two times are at most a minute apart.
     pub(super) fn is_near(self, other: Self) -> bool {
         const MOMENT: std::time::Duration = std::time::Duration::from_secs(60);
         let (one, other) = self.with(other);
         one.since(other).max(other.since(one)) <= MOMENT
     }
 
-    /// Returns whether a later look may have found the same: the engine gives the time of an update with its status, which comes
-    /// a moment after the update. Without a time from the engine, the same may have happened long before it was found.
+    /// True if an event with the time `found` may be this event, detected again.
+    ///
+    /// Close times match, because Docker dates an update in its status, which appears a moment after the update. An
+    /// event without a time from Docker may have happened long before it was found.
     pub(crate) fn may_be_again(self, found: Self) -> bool {
         let (known, at) = self.with(found);
         self.is_near(found) || (found.is_seen_time && (self.is_seen_time || known <= at))
     }
 }
 
-/// Returns whether both may be the same revision of a spec: an older version did not log it.
+/// True if two revision numbers are equal, or either is missing. Older versions of pinnace did not log the number.
 pub(crate) fn may_be_same_revision(one: Option<u64>, other: Option<u64>) -> bool {
     one.zip(other).is_none_or(|(one, other)| one == other)
 }
 
-/// What of a service, node or registry an event is about.
+/// The aspect of a service, node or registry that an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum EventAspect {
-    /// The image of a service.
     Image,
-    /// The rest of its spec.
+    /// Any part of a service's spec except the image.
     Spec,
-    /// Its creation and its removal.
+    /// The creation or removal of a service.
     Existence,
     Health,
     Availability,
-    /// The role of a node.
+    /// Whether a node is a manager or a worker.
     Role,
-    /// The labels of a node.
+    /// A node's labels, as opposed to a service's, which belong to `Spec`.
     Labels,
 }
 
-/// Returns whether a state of a service needs no attention.
+/// True if the label of a health state means that the service needs no attention.
 pub(crate) fn is_well(state: &str) -> bool {
     [HealthState::Ok, HealthState::Finished, HealthState::Stopped].iter().any(|well| well.label() == state)
 }
 
 impl ExternalEvent {
-    /// Returns the aspect that the event is about, and the id of its service, node or registry: of each, only the newest
-    /// event says how it is now.
+    /// Returns the event's aspect and the id of its service, node or registry. Only the newest event for each such pair
+    /// describes the current state.
     pub(super) fn subject(&self) -> (EventAspect, &str) {
         match &self.what {
             ExternalEventKind::Deployed { service_id, .. } | ExternalEventKind::EngineRolledBack { service_id, .. } => {
@@ -212,7 +220,7 @@ impl ExternalEvent {
         }
     }
 
-    /// Returns the service that the event is about; `None` for a node or a registry.
+    /// Returns the service that the event is about, or `None` for an event about a node or a registry.
     pub fn service(&self) -> Option<EventService<'_>> {
         match &self.what {
             ExternalEventKind::Deployed { group, service_id: id, service: name, member, .. }
@@ -225,7 +233,7 @@ impl ExternalEvent {
         }
     }
 
-    /// Returns the group of the service; `None` for a node or a registry.
+    /// Returns the group of the event's service, or `None` for an event about a node or a registry.
     pub fn group(&self) -> Option<&GroupKey> {
         self.service().map(|service| service.group)
     }
@@ -234,13 +242,14 @@ impl ExternalEvent {
         EventTime { at: self.at, engine_at: self.engine_at, is_seen_time: self.is_seen_time }
     }
 
-    /// Returns whether the event belongs to the course of an incident only, and to no history of changes.
+    /// True for health and registry events, which appear in the timeline of an incident but not in the history of
+    /// changes.
     pub(crate) fn is_incident(&self) -> bool {
         matches!(self.what, ExternalEventKind::Health { .. } | ExternalEventKind::Registry { .. })
     }
 
-    /// Returns whether it may have happened before the time of the event. Of nodes and registries, an event only says how they
-    /// were found then.
+    /// True if the event may have happened before its recorded time. Always false for nodes and registries, whose
+    /// events only describe the state in which they were found.
     pub(crate) fn may_be_earlier(&self) -> bool {
         match &self.what {
             ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } => self.is_seen_time,
@@ -249,7 +258,8 @@ impl ExternalEvent {
         }
     }
 
-    /// Returns whether the event says that all is as it should be, which needs no event until something else is seen.
+    /// True if the event reports a normal state, such as an active node. Such an event is logged only after an abnormal
+    /// one.
     pub(super) fn is_normal(&self) -> bool {
         match &self.what {
             ExternalEventKind::Node { condition, .. } => condition == "active",
@@ -261,14 +271,15 @@ impl ExternalEvent {
         }
     }
 
-    /// Returns whether both say the same of the same subject. Trouble stays the same while its form and cause change.
+    /// True if both events report the same thing about the same subject, ignoring their times. A health problem counts
+    /// as the same even if its state or cause changes.
     pub(super) fn says_the_same(&self, other: &Self) -> bool {
         match (&self.what, &other.what) {
             (ExternalEventKind::Health { .. }, ExternalEventKind::Health { .. })
             | (ExternalEventKind::Registry { .. }, ExternalEventKind::Registry { .. }) => {
                 self.subject() == other.subject() && self.is_normal() == other.is_normal()
             }
-            // An older version did not log what else a deploy changed.
+            // Ignore the edits, because older versions did not log them for a deploy.
             (
                 ExternalEventKind::Deployed { service_id, from, to, .. },
                 ExternalEventKind::Deployed { service_id: other, from: before, to: after, .. },
@@ -284,7 +295,7 @@ impl ExternalEvent {
                     ..
                 },
             ) => {
-                // A service is created and removed once, whatever is known of its image.
+                // A service is created and removed only once, so the image is compared only for edits.
                 let is_same_edit = (image, edits) == (other, parts) && may_be_same_revision(*revision, *next);
                 (service_id, action) == (id, act) && (*action != ServiceAction::Edited || is_same_edit)
             }
@@ -300,36 +311,38 @@ impl ExternalEvent {
         matches!(self.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. })
     }
 
-    /// Returns whether both tell the same. A service is removed only once.
+    /// True if `other` may be the same occurrence as this event. Removals match at any time, because a service is
+    /// removed only once.
     pub(super) fn repeats(&self, other: &Self) -> bool {
         self.says_the_same(other) && (self.is_removal() || self.when().may_be_again(other.when()))
     }
 
-    /// Returns whether this is the same deploy or edit as the other event, now with its time.
+    /// True if this event is the same deploy or edit as `other`, and has the exact time that `other` lacks.
     pub(super) fn corrects(&self, other: &Self) -> bool {
         let is_by_client = matches!(self.what, ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. });
         is_by_client && !self.is_seen_time && other.is_seen_time && self.repeats(other)
     }
 }
 
-// The events that a machine's log has already: the same one is not told twice.
+// The rest of this file removes duplicates, so that no event is logged twice.
 
-/// The most events of the cluster that are held in memory, beside the newest of each service and node; the oldest go first.
+/// The maximum number of events held in memory, not counting the newest of each service and node. The oldest events are
+/// dropped first.
 const MOST: usize = 1000;
 
-/// The events that are known already, and of each subject the newest.
+/// The events that are already logged, with an index of the newest event for each subject.
 pub(crate) struct KnownEvents<'a> {
     all: &'a [ExternalEvent],
     newest: BTreeMap<(EventAspect, &'a str), &'a ExternalEvent>,
 }
 
 impl<'a> KnownEvents<'a> {
-    /// Sorts the events of a log, the oldest first.
+    /// Indexes the logged events, which must be sorted oldest first.
     pub(crate) fn new(all: &'a [ExternalEvent]) -> Self {
         Self { all, newest: all.iter().map(|event| (event.subject(), event)).collect() }
     }
 
-    /// Returns the newest known event about an aspect of a service, by its id.
+    /// Returns the newest known event about one aspect of the service with this id.
     pub(crate) fn newest(&self, aspect: EventAspect, service: &str) -> Option<&'a ExternalEvent> {
         self.newest.get(&(aspect, service)).copied()
     }
@@ -338,12 +351,13 @@ impl<'a> KnownEvents<'a> {
         self.all
     }
 
-    /// Returns whether an event of that time is too old to be held, so that it would be found again and again.
+    /// True if an event at this time is too old to be held in memory. Such an event would be dropped, and then found
+    /// again at every check.
     pub(crate) fn would_drop(&self, at: Time) -> bool {
         self.all.iter().nth_back(MOST - 1).is_some_and(|oldest| at <= oldest.at)
     }
 
-    /// Returns when an earlier service of the same name was removed last, by this machine's clock.
+    /// Returns when an earlier service with the same name was last removed, by this machine's clock.
     pub(crate) fn removal_before(&self, service: &Service) -> Option<Time> {
         let is_it = |event: &&ExternalEvent| {
             event.is_removal()
@@ -352,8 +366,10 @@ impl<'a> KnownEvents<'a> {
         self.all.iter().rev().find(is_it).map(|event| event.at)
     }
 
-    /// Returns whether an event is known, with its time. Of each subject only the newest known event counts, as the same deploy
-    /// can happen again; but an event that is older than that one may be any of those before it.
+    /// True if the event is already known and does not add a more exact time.
+    ///
+    /// The event is compared with the newest known event of its subject, because the same deploy can happen again. Only
+    /// an event that is older than that one is compared with the earlier events too.
     pub(crate) fn has(&self, event: &ExternalEvent) -> bool {
         let is_among = || {
             self.all
@@ -370,7 +386,7 @@ impl<'a> KnownEvents<'a> {
     }
 }
 
-/// Returns the events that `known` does not have yet, or not with their time, in their order.
+/// Keeps the events that are not in `known`, or that add an exact time to a known event. The order is preserved.
 pub fn unknown_events(mut events: Vec<ExternalEvent>, known: &[ExternalEvent]) -> Vec<ExternalEvent> {
     if !events.is_empty() {
         let known = KnownEvents::new(known);
@@ -379,7 +395,8 @@ pub fn unknown_events(mut events: Vec<ExternalEvent>, known: &[ExternalEvent]) -
     events
 }
 
-/// Adds events in their order of time, and drops those that others correct, and the oldest if they are too many.
+/// Inserts events in chronological order. Then drops the events that were corrected by others, and the oldest events if
+/// there are too many.
 pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>) {
     for event in fresh {
         // A command may read the log more than once.
@@ -392,8 +409,8 @@ pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>
     if all.len() <= MOST {
         return;
     }
-    // Without the newest event of a service or node, the same would be found again every second. Of a service that is gone,
-    // nothing is found any more, and others may come and go all day.
+    // Keep the newest event of each service and node, or it would be found again every second. Removed services are
+    // exempt, because they produce no more events and any number of them can come and go.
     let (mut subjects, mut gone, mut kept) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for (nth, event) in std::mem::take(all).into_iter().rev().enumerate() {
         let (aspect, id) = event.subject();
@@ -409,7 +426,7 @@ pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>
     *all = kept;
 }
 
-/// Drops the deploys that were seen before the engine gave their time, and again with it.
+/// Drops the undated version of each deploy or edit that was later seen again with its exact time.
 fn drop_corrected(all: &mut Vec<ExternalEvent>) {
     let (mut newest, mut corrected) = (BTreeMap::new(), BTreeSet::new());
     for (nth, event) in all.iter().enumerate() {

@@ -1,4 +1,6 @@
-//! The change log of one group.
+//! Holds what has been read from the journal about one group: its changes and its external deploys.
+//!
+//! Tickets are read first, and each record only when it is needed. Start at [`GroupHistory`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,57 +20,57 @@ impl ChangeTicket {
         self.created.is_some_and(|began| began <= at) && self.ended().is_none_or(|ended| at < ended)
     }
 
-    /// Returns whether the owner's last heartbeat is dated [`STILL`] ago or earlier. The leader dates it, so by any other clock
-    /// this is only a suspicion.
+    /// True if the change is unfinished and its owner's last heartbeat is at least [`STILL`] old. The leader dates the
+    /// heartbeat, so by any other clock this is only a suspicion.
     pub fn is_overdue(&self, now: Time) -> bool {
         !self.labels.state.is_terminal() && self.written.is_some_and(|written| now.since(written) >= STILL)
     }
 }
 
-/// One change of a group: its ticket, its record once it was read, and what is known of its owner.
+/// One change of a group: its ticket, its record once that has been read, and the state of the process that owns it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeEntry {
-    /// The change's ticket, as last read.
     pub ticket: ChangeTicket,
-    /// The change's record; `None` if it was not read yet, or no longer exists.
+    /// `None` if the record has not been read yet, or no longer exists.
     pub record: Option<ChangeRecord>,
-    /// The ownership; it only means something until the change has ended.
+    /// Whether a process is still carrying out the change. This is meaningless once the change has ended.
     pub owner: OwnerState,
 }
 
 impl ChangeEntry {
-    /// Keeps what `old` knew if it is the same change. `now` is `None` if the leader's clock is not known.
+    /// Creates the entry for a newly read ticket, keeping what `old` knew if it is the same change. `now` is `None` if
+    /// the leader's clock is unknown.
     fn new(ticket: ChangeTicket, old: Option<Self>, now: Option<Time>) -> Self {
         let old = old.filter(|old| old.ticket.change == ticket.change);
         let owner = match &old {
             _ if ticket.labels.owner.is_empty() => OwnerState::Released,
             Some(old) if (&old.ticket.config, old.ticket.index) == (&ticket.config, ticket.index) => old.owner,
             None if now.is_some_and(|now| ticket.is_overdue(now)) => OwnerState::Overdue,
-            // A write since the last look is a sign of life, whatever the clocks say.
+            // A write since the last read is a sign of life, regardless of the clocks.
             _ => OwnerState::Owned,
         };
         Self { record: old.and_then(|old| old.record), ticket, owner }
     }
 
-    /// Returns the number of services that the change updates; before the record is read, the number of
-    /// steps in the ticket.
+    /// Returns the number of steps in the change that do something. Until the record is read, all steps in the ticket
+    /// are counted.
     pub fn units(&self) -> usize {
         self.record.as_ref().map_or(self.ticket.labels.units.len(), |record| record.plan.active().count())
     }
 
-    /// Returns the outcome in one word, for people: as the journal has it, but `unfinished` for a change that nobody is
-    /// known to carry out. The journal calls it running until another process takes it over or closes it.
+    /// Returns the outcome in one word for display. A change that nobody is known to be carrying out is shown as
+    /// `unfinished`, although the journal lists it as running until another process takes it over or closes it.
     pub fn outcome(&self) -> &'static str {
         if self.missing_owner().is_some() { "unfinished" } else { self.journaled_outcome() }
     }
 
-    /// Returns the outcome as the journal has it, for programs: the state, or `newer` if a newer pinnace made the change.
+    /// Returns the outcome for scripts: the state in the journal, or `newer` if a newer pinnace made the change.
     pub fn journaled_outcome(&self) -> &'static str {
         if self.ticket.is_foreign() { "newer" } else { self.ticket.labels.state.label() }
     }
 
-    /// Returns why nobody is known to carry out a change that has not ended: `none` without an owner, `unresponsive` for one
-    /// without a sign of life. `None` for all other changes.
+    /// Returns `none` if an unfinished change has no owner, and `unresponsive` if its owner shows no sign of life.
+    /// Returns `None` for all other changes.
     pub fn missing_owner(&self) -> Option<&'static str> {
         match self.owner {
             _ if self.ticket.is_foreign() || self.ticket.labels.state.is_terminal() => None,
@@ -78,12 +80,13 @@ impl ChangeEntry {
         }
     }
 
-    /// Returns whether the change ended and left nothing of its edits: it failed, or was rolled back or abandoned.
+    /// True if none of the change's edits remain, because it failed, was rolled back or was abandoned.
     pub fn left_nothing(&self) -> bool {
         matches!(self.ticket.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
     }
 
-    /// Returns whether a step failed by itself; `None` if the ticket does not say, because the order of the steps shows it.
+    /// Returns whether the step at this index caused the change to fail. Returns `None` if the record is unread, or if
+    /// the plan marks no culprits because the order of its steps shows which one failed.
     pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
         self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_mark(step, StepMark::Culprit))
     }
@@ -97,12 +100,13 @@ impl ChangeEntry {
         }
     }
 
-    /// Returns whether a step changed its object, and took that back.
+    /// True if the step at this index made its edit and was then rolled back.
     pub(crate) fn went_back(&self, step: usize) -> bool {
         self.step_state(step) == StepState::RolledBack && !self.ticket.labels.is_refused(step)
     }
 
-    /// Returns a step's state as far as it concerns the spec: a rollback whose tasks failed has restored the old spec all the same.
+    /// Returns a step's state with regard to the spec alone. A rollback whose tasks failed counts as rolled back,
+    /// because it still restored the old spec.
     pub(crate) fn spec_state(&self, step: usize) -> StepState {
         let has = |mark| self.ticket.labels.has_mark(step, mark);
         match self.step_state(step) {
@@ -111,34 +115,33 @@ impl ChangeEntry {
         }
     }
 
-    /// Returns a step's state; `Untouched` if the ticket does not list the step.
+    /// Returns the state of the step at this index, or `Untouched` if the ticket does not list the step.
     pub fn step_state(&self, step: usize) -> StepState {
         self.ticket.labels.units.get(step).copied().unwrap_or(StepState::Untouched)
     }
 }
 
-/// The ownership of an unfinished change, as far as it can be observed.
+/// The observed state of the process that owns an unfinished change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnerState {
-    /// An owner that writes, or of which nothing else is known yet.
+    /// The owner is writing heartbeats, or nothing suggests otherwise yet.
     Owned,
-    /// An owner whose last heartbeat is dated long ago. Clocks may be wrong, so this is no reason to
-    /// skip the wait before a takeover.
+    /// The owner's last heartbeat looks old. Clocks may be wrong, so a takeover must still wait and watch.
     Overdue,
-    /// An owner without a sign of life: it may be gone, or the swarm takes no writes.
+    /// The owner shows no sign of life. It may be gone, or the swarm may be accepting no writes.
     Unresponsive,
-    /// No owner: the change was released unfinished.
+    /// The last owner gave up the change without finishing it.
     Released,
 }
 
-/// A record that exists and cannot be read: another program wrote or damaged it.
+/// A change record that exists but cannot be read, because another program wrote or damaged it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnreadableRecord {
-    /// The name of its config.
+    /// The name of the Docker config that holds the record.
     pub config: String,
-    /// The reason, such as the JSON error.
+    /// Why the record cannot be read, such as a JSON syntax error.
     pub why: String,
-    /// Set if a newer pinnace wrote it.
+    /// True if a newer version of pinnace wrote the record.
     pub is_newer: bool,
 }
 
@@ -146,34 +149,34 @@ pub struct UnreadableRecord {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupHistory {
     entries: BTreeMap<u64, ChangeEntry>,
-    /// The ids of changes whose record does not exist: reading it again is useless.
+    /// The changes whose records do not exist, so that they are not requested again.
     gone: BTreeSet<ChangeId>,
-    /// The records that exist and cannot be read, by the ids of their changes.
+    /// The records that exist but cannot be read, by change id.
     unreadable: BTreeMap<ChangeId, UnreadableRecord>,
-    /// The records that belong to another change than the ticket that names them, by the number of the ticket; each with its
-    /// change.
+    /// The tickets that point to a record of another change, by ticket number. Each value has the change id that the
+    /// ticket names.
     misplaced: BTreeMap<u64, (ChangeId, UnreadableRecord)>,
-    /// The external deploys, newest first; `None` until they were read.
+    /// The group's external deploys, newest first. `None` until they have been read.
     seen: Option<Vec<ExternalDeploy>>,
-    /// The images that this machine's own log knows, each with the id of its service.
+    /// The images that the local log knows each service to have had.
     known_here: BTreeSet<(ServiceId, String)>,
 }
 
 impl GroupHistory {
-    /// Returns whether the newest change or record of a service took it for a job.
+    /// True if the service's newest change or newest external deploy recorded it as a one-off service.
     pub(crate) fn knows_as_job(&self, service: &ServiceId) -> bool {
         let step = self.newest_first().find_map(|entry| entry.record.as_ref()?.plan.image_step(service));
         let seen = self.sightings().find(|seen| seen.service_id == *service);
         step.is_some_and(|step| step.image.fared.is_job) || seen.is_some_and(|seen| seen.is_job)
     }
 
-    /// Adds or replaces a ticket that was read at `now`; a record already known for the same change is kept.
+    /// Adds or replaces a ticket that was read at `now`. A record that is already known for the same change is kept.
     pub(crate) fn learn_ticket(&mut self, ticket: ChangeTicket, now: Option<Time>) {
         let old = self.entries.remove(&ticket.seq);
         self.entries.insert(ticket.seq, ChangeEntry::new(ticket, old, now));
     }
 
-    /// Adds or replaces a ticket whose owner shows no sign of life.
+    /// Adds or replaces a ticket, and marks its owner as unresponsive.
     pub(crate) fn learn_silence(&mut self, ticket: ChangeTicket, now: Option<Time>) {
         let seq = ticket.seq;
         self.learn_ticket(ticket, now);
@@ -192,7 +195,7 @@ impl GroupHistory {
         }
     }
 
-    /// Replaces all tickets of the group by those read at `now`; changes without a ticket are dropped.
+    /// Replaces all of the group's tickets with those read at `now`. Changes that no longer have a ticket are dropped.
     pub(crate) fn learn_all(&mut self, tickets: Vec<ChangeTicket>, now: Option<Time>) {
         let mut old = std::mem::take(&mut self.entries);
         for ticket in tickets {
@@ -201,7 +204,7 @@ impl GroupHistory {
         }
     }
 
-    /// Adds a change's record; `None` means that it does not exist.
+    /// Stores the result of reading a change's record. `None` means that the record does not exist.
     pub(crate) fn learn_record(&mut self, change: &ChangeId, record: Option<ChangeRecord>) {
         let Some(record) = record else {
             self.gone.insert(change.to_owned());
@@ -222,49 +225,48 @@ impl GroupHistory {
         }
     }
 
-    /// Adds a change whose record cannot be read.
     pub(crate) fn learn_unreadable(&mut self, change: &ChangeId, record: UnreadableRecord) {
         self.unreadable.insert(change.to_owned(), record);
     }
 
-    /// Forgets which records do not exist or cannot be read, so that they are read again: a repair may have brought them back.
+    /// Forgets which records were missing or unreadable, so that they are read again. A repair may have restored them.
     pub(crate) fn forget_missing(&mut self) {
         self.gone.clear();
         self.unreadable.clear();
         self.misplaced.clear();
     }
 
-    /// Returns the record of a change that exists and cannot be read, or is that of another change.
+    /// Returns the details if a change's record exists but cannot be read, or belongs to another change.
     pub fn unreadable(&self, entry: &ChangeEntry) -> Option<&UnreadableRecord> {
         let ChangeTicket { seq, change, .. } = &entry.ticket;
         let misplaced = || self.misplaced.get(seq).filter(|(of, _)| of == change).map(|(_, record)| record);
         self.unreadable.get(change).or_else(misplaced)
     }
 
-    /// Replaces the group's external deploys by those of all sources, and the images that this machine's log knows.
+    /// Replaces the group's external deploys with `seen`, which covers all sources. `known_here` has the images that
+    /// the local log knows.
     pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(ServiceId, String)>) {
         self.known_here = known_here;
         seen.sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
         self.seen = Some(seen);
     }
 
-    /// Returns the external deploys that were observed running well, newest first; empty until they were
-    /// read.
+    /// Iterates over the external deploys that were observed working, newest first. Empty until they have been read.
     pub fn sightings(&self) -> impl Iterator<Item = &ExternalDeploy> {
         self.seen.iter().flatten()
     }
 
-    /// Returns the images that this machine's own log knows, each with the id of its service; empty until they were read.
+    /// Iterates over the images that the local log knows each service to have had. Empty until the log has been read.
     pub(crate) fn known_here(&self) -> impl Iterator<Item = &(ServiceId, String)> {
         self.known_here.iter()
     }
 
-    /// Returns whether the external deploys were read.
+    /// True once the group's external deploys have been read.
     pub(crate) fn knows_sightings(&self) -> bool {
         self.seen.is_some()
     }
 
-    /// Returns whether a change's record is known not to exist, or not to be readable.
+    /// True if a change's record is known to be missing or unreadable.
     pub fn is_gone(&self, entry: &ChangeEntry) -> bool {
         self.gone.contains(&entry.ticket.change) || self.unreadable(entry).is_some()
     }
@@ -277,28 +279,28 @@ impl GroupHistory {
         self.entries.values().next_back()
     }
 
-    /// Returns the newest change that began and has ended: the one that is taken back if no other is named.
+    /// Returns the newest change that began and has ended. This change is rolled back if the operator names no other.
     pub fn newest_ended(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| entry.ticket.labels.state.is_terminal() && !entry.ticket.is_unbegun())
     }
 
-    /// Returns the number of the newest change, which is the parent of the next one; 0 before the first
-    /// change.
+    /// Returns the number of the newest change, which becomes the parent of the next change. Returns 0 if there are no
+    /// changes.
     pub fn parent(&self) -> u64 {
         self.entries.keys().next_back().copied().unwrap_or(0)
     }
 
-    /// Returns the name of a change, or its id if it was pruned.
+    /// Returns a change's name, such as `shop#3`, or its id if the change was pruned.
     pub fn name_of(&self, change: &ChangeId) -> String {
         self.find(change).map_or_else(|| clean(change), |entry| entry.ticket.name())
     }
 
-    /// Returns the change with this name or id, or the only change whose id starts with it.
+    /// Finds a change by its name, its id, or an unambiguous prefix of its id.
     pub fn find(&self, change: &str) -> Option<&ChangeEntry> {
         find_change([self], change).ok().flatten()
     }
 
-    /// Returns the unfinished change; a group has at most one.
+    /// Returns the change that has not ended yet. A group has at most one.
     pub fn unfinished(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| !entry.ticket.labels.state.is_terminal())
     }
@@ -307,18 +309,19 @@ impl GroupHistory {
         self.newest_first().any(|entry| entry.ticket.change == *change)
     }
 
-    /// Returns the change whose record is needed next and not read yet: the newest one, else that which set the pins in force.
+    /// Returns the change whose record should be read next: first the newest change, then the change that set the
+    /// current pins.
     pub(crate) fn unread_record(&self) -> Option<&ChangeEntry> {
         let needed = [self.newest(), self.in_force()];
         needed.into_iter().flatten().find(|entry| entry.record.is_none() && !self.is_gone(entry))
     }
 
-    /// Returns the newest change that is done: its pin document is in force.
+    /// Returns the change whose pins are current, which is the newest change that is done.
     pub fn in_force(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| entry.ticket.labels.state == ChangeState::Done)
     }
 
-    /// Returns the pin document in force, from the newest change that is done; `None` if no change is done,
+    /// Returns the text of the current pins, from the newest change that is done. Returns `None` if no change is done,
     /// or if its record does not exist.
     ///
     /// `Err` holds the id of a change whose record must be read first.
@@ -332,11 +335,11 @@ impl GroupHistory {
     }
 }
 
-/// The most changes that a refusal names.
+/// The maximum number of changes listed in the error for an ambiguous id.
 const NAMED: usize = 8;
 
-/// The changes that the beginning of an id may mean, newest first. An id begins with the time, so all changes of about a minute
-/// share their first eight characters, also across groups.
+/// The error for an id prefix that matches several changes, which are listed newest first. An id begins with a
+/// timestamp, so all changes from about the same minute share their first eight characters, even across groups.
 #[derive(Clone, Debug)]
 pub struct AmbiguousId<'a>(Vec<&'a ChangeEntry>);
 
@@ -351,10 +354,11 @@ impl std::fmt::Display for AmbiguousId<'_> {
     }
 }
 
-/// Returns the change with this name or id, or the only one whose id begins with the text.
+/// Finds a change by its name, its id, or an unambiguous prefix of its id.
 ///
 /// # Errors
-/// The changes whose ids begin with it, if there are several.
+///
+/// Returns the matching changes if the text matches several.
 pub fn find_change<'a>(
     histories: impl IntoIterator<Item = &'a GroupHistory>,
     text: &str,
@@ -362,7 +366,7 @@ pub fn find_change<'a>(
     let all = histories.into_iter().flat_map(GroupHistory::newest_first);
     let mut found: Vec<&ChangeEntry> =
         all.filter(|entry| entry.ticket.change.starts_with(text) || entry.ticket.is_named(text)).collect();
-    // Of tickets that name the same change, the first claim is the true one.
+    // If several tickets have the same change id, the first claim is the real one.
     let exact = found.iter().rfind(|entry| entry.ticket.change == text);
     if exact.is_some() || found.len() < 2 {
         return Ok(exact.or(found.first()).copied());
@@ -376,7 +380,7 @@ mod tests {
     use super::*;
     use crate::sample::NOW;
 
-    /// Returns a ticket as it was read: its state, owner and index, and the age of its last write in seconds.
+    /// Returns a ticket whose last write was `age` seconds ago.
     fn ticket(state: &str, owner: &str, index: u64, age: i64) -> ChangeTicket {
         let labels = [("pinnace.v", "1"), ("pinnace.change", "c"), ("pinnace.state", state), ("pinnace.owner", owner)];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
@@ -402,9 +406,9 @@ mod tests {
             (vec![(running(1, 2), false), (running(1, 2), true)], left),
             (vec![(running(1, 2), true), (running(1, 2), false)], left),
             (vec![(running(1, 2), true), (running(2, 0), false)], lives),
-            // A console that was just opened, or a verb, has not watched yet.
+            // A command or a newly opened console has not watched the ticket yet.
             (vec![(running(1, 3600), false)], left),
-            // The clocks disagree, but it writes.
+            // The clocks disagree, but the owner keeps writing.
             (vec![(running(1, 3600), false), (running(2, 3600), false)], lives),
             (vec![(ticket("detached", "", 1, 2), true)], ("unfinished", "detached", Some("none"))),
             (vec![(ticket("done", "", 1, 3600), false)], ("done", "done", None)),

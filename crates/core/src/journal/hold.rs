@@ -1,9 +1,9 @@
-//! What a ticket says about the holds of its steps.
+//! Stores the state of each step's hold in the ticket. A *hold* keeps a rollout waiting after its canary tasks.
 
 use super::TicketContent;
 use crate::change::HoldState;
 
-/// The label with a letter for each step, up to the last that was held.
+/// The ticket label with one letter per step for the state of its hold, up to the last step that was held.
 const HOLD: &str = "pinnace.hold";
 
 const LETTERS: [(char, HoldState); 3] =

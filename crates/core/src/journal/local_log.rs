@@ -1,8 +1,10 @@
-//! The events of changes in the local log, and their fold.
+//! Defines the lines of the local log, and combines them into changes.
 //!
-//! The local log is the second place that records a change; the first is the swarm's own store. If both
-//! know a change, the swarm's ticket is authoritative for state and order, and the local log adds the
-//! details. The protocol is described in `docs/development/journal-format.md`.
+//! A change is recorded both in the swarm's journal and in the local log of the machine that runs it. If both know a
+//! change, the swarm's ticket is authoritative for state and order, and the local log adds the details. The protocol is
+//! described in `docs/development/journal-format.md`.
+//!
+//! Start at [`LocalEvent`] and [`fold`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,89 +20,84 @@ use crate::time::Time;
 /// The format version of the events that this program writes.
 pub const VERSION: u32 = 1;
 
-/// One event of a change; a line of the local log.
+/// One line of the local log: an event of a change, or an observation of the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LocalEvent {
-    /// The format version: 1.
+    /// The format version of the line, which is 1.
     pub v: u32,
-    /// The time by this machine's clock.
+    /// When the line was written, by this machine's clock.
     pub at: Time,
     pub change: ChangeId,
-    /// The group that the change belongs to; `None` for an event of a node.
+    /// The group that the line is about. `None` for an event about a node or a registry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<GroupKey>,
     #[serde(flatten)]
     pub what: AnyLoggedEventKind,
 }
 
-/// A known kind of event, or one that a newer version wrote.
+/// The content of a log line, which may be of a kind that only a newer version knows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum AnyLoggedEventKind {
-    /// A kind that this version knows.
     Known(LoggedEventKind),
-    /// Any other kind; its keys are kept unchanged.
+    /// A kind of event that this version does not know. Its keys are preserved unchanged.
     Unknown(Map<String, Value>),
 }
 
-/// The kinds of events in the local log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum LoggedEventKind {
-    /// The change is about to be claimed; written before anything is written to the swarm.
+    /// The change is about to be claimed. This is logged before anything is written to the swarm.
     Prepare {
-        /// The change's record, with the complete plan.
         record: Box<ChangeRecord>,
     },
-    /// The change's ticket was created: the change has begun.
+    /// The change's ticket was created, so the change has begun.
     Claimed {
         /// The change's number within its group.
         seq: u64,
-        /// The config id of the ticket.
+        /// The id of the Docker config that stores the ticket.
         config: String,
     },
-    /// The claim failed; nothing was posted.
+    /// The claim failed, so no update was posted.
     Refused {
-        /// The cause, for display.
+        /// Why the claim failed, for display.
         why: String,
     },
-    /// A step changed its state.
+    /// A step of the plan moved to a new state.
     Unit {
         /// The step's index in the plan.
         unit: usize,
         state: StepState,
     },
-    /// A note for display.
+    /// A one-line message about the change's progress, for display only.
     Note {
-        /// The note, one line of text.
         text: String,
     },
-    /// The change ended.
     End { state: ChangeState },
-    /// An external deploy that a console observed; it belongs to no change.
+    /// A console observed an external deploy. This event belongs to no change.
     Seen {
-        /// The record of kind `seen`.
+        /// A record of kind `seen`, with one step per observed service.
         record: Box<ChangeRecord>,
     },
-    /// An event of the cluster that no change explains.
+    /// Something happened in the cluster that pinnace did not cause.
     Happened { happened: Box<ExternalEvent> },
 }
 
 impl LocalEvent {
-    /// Creates an event of the current format version.
+    /// Creates a log line for an event of a change, in the current format version.
     pub fn new(at: Time, change: &ChangeId, group: &GroupKey, kind: LoggedEventKind) -> Self {
         let what = AnyLoggedEventKind::Known(kind);
         Self { v: VERSION, at, change: change.to_owned(), group: Some(group.clone()), what }
     }
 
-    /// Creates the log's line for an event of the cluster.
+    /// Creates a log line for an external event, which belongs to no change.
     pub fn of_cluster(at: Time, happened: ExternalEvent) -> Self {
         let group = happened.group().cloned();
         let what = AnyLoggedEventKind::Known(LoggedEventKind::Happened { happened: Box::new(happened) });
         Self { v: VERSION, at, change: ChangeId::default(), group, what }
     }
 
-    /// Returns the event's kind; `None` if this version does not know it.
+    /// Returns the event's kind, or `None` if this version of pinnace does not know the kind.
     pub fn kind(&self) -> Option<&LoggedEventKind> {
         match &self.what {
             AnyLoggedEventKind::Known(kind) => Some(kind),
@@ -109,7 +106,7 @@ impl LocalEvent {
     }
 }
 
-/// Returns the external deploys among the events, by group.
+/// Extracts the external deploys from log lines, by group.
 pub fn sightings<'a>(events: impl IntoIterator<Item = &'a LocalEvent>) -> BTreeMap<GroupKey, Vec<ExternalDeploy>> {
     let mut by_group: BTreeMap<GroupKey, Vec<ExternalDeploy>> = BTreeMap::new();
     for event in events {
@@ -120,7 +117,6 @@ pub fn sightings<'a>(events: impl IntoIterator<Item = &'a LocalEvent>) -> BTreeM
     by_group
 }
 
-/// Returns the events of the cluster among the logged ones.
 pub fn external_events(events: &[LocalEvent]) -> Vec<ExternalEvent> {
     let happened = events.iter().filter_map(|event| match event.kind() {
         Some(LoggedEventKind::Happened { happened }) => Some(happened.as_ref().clone()),
@@ -129,8 +125,8 @@ pub fn external_events(events: &[LocalEvent]) -> Vec<ExternalEvent> {
     happened.collect()
 }
 
-/// Returns the images that a group's services had by the events, each with the service's id: those before and after
-/// each change that was claimed from this machine, and those that were seen running.
+/// Returns the images that the log shows for each of a group's services. These are the images before and after each
+/// change claimed from this machine, and the images that were observed running.
 pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(ServiceId, String)> {
     let is_claim = |event: &&LocalEvent| matches!(event.kind(), Some(LoggedEventKind::Claimed { .. }));
     let claimed: BTreeSet<&str> = events.iter().filter(is_claim).map(|event| event.change.as_str()).collect();
@@ -148,43 +144,42 @@ pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(Servic
     known
 }
 
-/// A change as the local log knows it.
+/// Everything that the local log knows about one change.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LoggedChange {
     pub group: GroupKey,
-    /// The change's record; `None` if its line is lost, or if only later events were written on this
-    /// machine.
+    /// The change's record. `None` if its log line is lost, or if this machine only wrote later events.
     pub prepared: Option<Box<ChangeRecord>>,
-    /// The change's number and its ticket's config id; `None` if it was not claimed from this machine.
+    /// The change's number and the config id of its ticket. `None` if the change was not claimed from this machine.
     pub claimed: Option<(u64, String)>,
-    /// The cause of a refused claim, for display.
+    /// Why the claim failed, if it did.
     pub refused: Option<String>,
     /// The last known state of each step, by its index in the plan.
     pub units: BTreeMap<usize, StepState>,
-    /// The outcome; `None` if the end was not logged on this machine.
+    /// The change's final state. `None` if the end was not logged on this machine.
     pub ended: Option<ChangeState>,
     /// All events of the change, in the order written.
     pub events: Vec<LocalEvent>,
 }
 
-/// The state of a change in the local log, compared with the swarm's tickets.
+/// How a change in the local log relates to the tickets in the swarm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TicketPresence {
-    /// A change with a ticket in the swarm; the ticket is authoritative.
+    /// The swarm has a ticket for the change, and that ticket is authoritative.
     InSwarm,
-    /// A change whose claim failed.
+    /// The claim failed, and the swarm has no ticket for the change.
     Refused,
-    /// A change that was prepared but never claimed, and has no ticket: nothing was done.
+    /// The change was prepared but never claimed, so nothing was done.
     NeverStarted,
-    /// A change that was claimed from this machine but is unknown to the swarm: it is displayed, never
+    /// The change was claimed from this machine, but the swarm has no ticket for it. It is displayed, but never
     /// resumed.
     HereOnly,
 }
 
 impl LoggedChange {
-    /// Compares the change with its ticket, if the swarm has one.
+    /// Classifies the change by comparing the log with the swarm's ticket, if there is one.
     ///
-    /// A ticket outweighs a refusal: a claim of unknown result that was given up may still have been applied.
+    /// A ticket outweighs a logged refusal, because Docker may still have applied a claim that pinnace gave up on.
     pub fn standing(&self, ticket: Option<&ChangeTicket>) -> TicketPresence {
         match (ticket, &self.claimed, &self.refused) {
             (Some(_), ..) => TicketPresence::InSwarm,
@@ -200,7 +195,7 @@ impl LoggedChange {
     }
 }
 
-/// Folds events, in the order written, into changes by id.
+/// Combines log lines, given in the order written, into one `LoggedChange` per change id.
 pub fn fold(events: impl IntoIterator<Item = LocalEvent>) -> BTreeMap<ChangeId, LoggedChange> {
     let mut changes: BTreeMap<ChangeId, LoggedChange> = BTreeMap::new();
     for event in events {

@@ -1,7 +1,24 @@
-//! The journal: tickets, records and local log events, folded into the history of a group.
+//! The journal: what pinnace stores about its own changes.
 //!
-//! The protocol is described in `docs/development/journal-format.md`. This module only defines values; the engine crate reads
-//! and writes them.
+//! Each change has a *record*, which holds its plan and is never edited, and a *ticket*, whose labels hold its
+//! progress. Both are Docker configs, so any manager can finish the change. Each machine also keeps a *local log*. What
+//! other tools did is stored only as observations, such as external deploys. The `history` module joins the journal
+//! with what Docker knows.
+//!
+//! This module only defines values, and the engine crate reads and writes them. The protocol is described in
+//! `docs/development/journal-format.md`.
+//!
+//! Start at [`ChangeTicket`] and [`GroupHistory`].
+//!
+//! - `ticket.rs` defines tickets. `hold.rs`, `observations.rs`, `question.rs` and `temporary_policy.rs` cover their
+//!   optional labels.
+//! - `group_history.rs` collects a group's changes, and `service_changes.rs` selects the steps on one service.
+//! - `concurrent_changes.rs` detects changes that affect the same tasks.
+//! - `local_log.rs` defines the local log, and `watched_time.rs` the periods in which this machine watched.
+//! - `external_deploy.rs` and `external_event.rs` define observations of what pinnace did not do.
+//! - `release.rs` defines releases.
+//! - `prune.rs` selects old entries for removal, and `audit.rs` finds damaged entries.
+//! - `sentences.rs` parses what earlier versions stored only as text.
 
 mod audit;
 mod concurrent_changes;
@@ -44,35 +61,35 @@ use crate::plan::Direction;
 
 /// The common prefix of the names of all journal configs.
 pub const PREFIX: &str = "pinnace.";
-/// The prefix of a record's config name.
+/// The name prefix of the configs that hold change records.
 pub const RECORD: &str = "pinnace.r.";
-/// The prefix of a ticket's config name.
+/// The name prefix of the configs that hold tickets.
 pub const TICKET: &str = "pinnace.s.";
-/// The prefix of a log's config name.
+/// The name prefix of the configs that hold the event logs of changes.
 pub const LOG: &str = "pinnace.l.";
-/// The label of every ticket with the protocol version.
+/// The ticket label that holds the protocol version.
 pub const LABEL_V: &str = "pinnace.v";
-/// The label of a ticket with the hash of its group's text.
+/// The ticket label that holds the hash of the group's full name, such as `stack/shop`.
 pub const LABEL_GROUP: &str = "pinnace.group";
-/// The label of a record of external deploys with the hash of its group's text.
+/// The label that marks a record of external deploys. It holds the hash of the group's full name.
 pub const LABEL_SEEN: &str = "pinnace.seen";
 
-/// The largest size of a record's JSON, in bytes: the engine's limit for a config's data, before base64.
+/// The maximum size of a record's JSON in bytes. This is Docker's limit for a config's data, before base64 encoding.
 pub const RECORD_LIMIT: usize = 1_023_999;
 
-/// A POST that a ticket announces before it is made, as `unit:index:direction`.
+/// An update request that the ticket announces before the request is sent. It is stored as `unit:index:direction`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display("{unit}:{index}:{direction}")]
 pub struct UpdateIntent {
     /// The step's index in the plan.
     pub unit: usize,
-    /// The service's version index that the POST is made at.
+    /// The service's version index at which the update is posted.
     pub index: u64,
     pub direction: Direction,
 }
 
 impl UpdateIntent {
-    /// Parses the ticket's text; `None` if it is empty or malformed.
+    /// Parses the value of a ticket's `pinnace.post` label. Returns `None` if the value is empty or malformed.
     pub fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split(':');
         let unit = parts.next()?.parse().ok()?;

@@ -1,4 +1,4 @@
-//! What a ticket records about the steps and services of its change, besides the state of each step.
+//! The ticket labels that record details about a change's steps and services, besides the state of each step.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,8 @@ fn label(mark: StepMark) -> &'static str {
 }
 
 impl TicketContent {
-    /// True if a step failed before it changed anything. Its letter is that of a rollback, but its image was never tried.
+    /// True if a step failed before it changed anything. The ticket lists such a step as rolled back, but its image was
+    /// never tried.
     pub fn is_refused(&self, step: usize) -> bool {
         self.steps(REFUSED).contains(&step)
     }
@@ -35,7 +36,8 @@ impl TicketContent {
         self.add_step(label(mark), step);
     }
 
-    /// Lists the names of the services whose errors had stopped when the change ended. Such a service may log nothing that shows this.
+    /// Lists the names of the services whose errors had stopped when the change ended. The ticket stores them because
+    /// their logs may not show that.
     pub(crate) fn quiet_services(&self) -> Vec<String> {
         self.json(QUIET).unwrap_or_default()
     }

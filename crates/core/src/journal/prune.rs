@@ -1,7 +1,7 @@
-//! The selection of journal objects to remove: a pure decision over all that is stored.
+//! Selects the journal entries to remove. The decision is a pure function of everything that is stored.
 //!
-//! Changes accumulate in the swarm's store, which every manager holds in memory. The oldest are removed,
-//! but never one that may still be needed: see [`doomed`].
+//! Changes accumulate in the swarm's store, which every manager holds in memory. The oldest changes are removed unless
+//! they may still be needed. See [`doomed`] for the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,47 +11,46 @@ use crate::plan::{PlanKind, Step, StepState, Target};
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
-/// The number of newest changes of a group that are always kept. A claim that is made after a stale read
-/// then still finds its number taken.
+/// The number of a group's newest changes that are always kept. This ensures that a claim based on a stale read still
+/// finds its number taken.
 const NEWEST: usize = 20;
-/// The number of changes of a group above which the oldest are removed.
+/// Once a group has more changes than this, the oldest are removed.
 const MOST: usize = 50;
-/// The number of newest changes of a group that keep their logs. No decision and no screen needs a log.
+/// The number of a group's newest changes that keep their logs. No decision and no screen depends on a log.
 const LOGGED: usize = 3;
-/// The size of all journal objects above which the oldest are removed, in bytes.
+/// Once the whole journal is larger than this many bytes, the oldest entries are removed.
 const BYTES: usize = 4_000_000;
 
-/// One config of the journal.
+/// A Docker config of the journal, with what pruning needs to know about it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StoredConfig {
     pub id: String,
-    /// The size of data, name and labels, in bytes.
+    /// The combined size of the config's data, name and labels.
     pub bytes: usize,
     pub part: JournalEntryContent,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum JournalEntryContent {
-    /// The state of one change.
     ChangeTicket(Box<ChangeTicket>),
-    /// A ticket that does not say its change, so that any record of its group may be its own.
+    /// A ticket without a readable change id. Any record of its group may belong to this ticket.
     DamagedTicket { group_hash: String },
     /// The record of a change, or of external deploys.
     Record {
-        /// The change's id, from the config's name.
+        /// The change id, taken from the config's name.
         change: ChangeId,
-        /// The parsed record; `None` if it cannot be read.
+        /// `None` if the record cannot be parsed.
         record: Option<Box<ChangeRecord>>,
     },
-    /// The log of one owner's work on a change.
+    /// The events that one owner logged while working on a change.
     Log {
-        /// The change's id, from the config's name.
+        /// The change id, taken from the config's name.
         change: ChangeId,
     },
 }
 
 impl StoredConfig {
-    /// Parses a config; `None` if it does not belong to the journal.
+    /// Parses a Docker config. Returns `None` if the config does not belong to the journal.
     pub fn read(
         id: &str,
         index: u64,
@@ -79,13 +78,13 @@ impl StoredConfig {
     }
 }
 
-/// Objects that are removed together, in this order: a ticket, its record, its logs.
+/// The configs of one change, which are removed together in this order: ticket, record, logs.
 struct DeletionChain {
     ids: Vec<String>,
     bytes: usize,
 }
 
-/// All stored objects: tickets by group hash and number, records and logs by change.
+/// An index of the journal's configs: tickets by group hash and number, and records and logs by change id.
 #[derive(Default)]
 struct StoreIndex<'a> {
     tickets: BTreeMap<&'a str, BTreeMap<u64, (&'a StoredConfig, &'a ChangeTicket)>>,
@@ -95,16 +94,23 @@ struct StoreIndex<'a> {
     damaged: BTreeSet<&'a str>,
 }
 
-/// Returns the ids of the objects to remove. Each inner list belongs together and is removed in its order;
-/// if one object of a list cannot be removed, the rest of the list stays.
+/// Returns the ids of the journal configs to remove. Each inner list must be removed in order. If one config cannot be
+/// removed, the rest of its list must stay.
 ///
-/// Logs go first: only the newest 3 changes of a group, unfinished ones and those of a newer pinnace keep theirs.
+/// Logs are removed first. Only a group's newest 3 changes, unfinished changes and changes by a newer pinnace keep
+/// their logs.
 ///
-/// Always kept are: the newest 20 changes of a group, unfinished changes, what a newer pinnace wrote, the
-/// change whose pins are in force, and the last good run of every service. Of the others the oldest are
-/// removed, beyond 50 per group and beyond 4 MB in total. A record without a ticket is removed once it can
-/// never be claimed, that is once its group has a ticket newer than the record's parent. Of the external
-/// deploys, the newest of every service is kept, and 50 records per group. No wall clock decides anything.
+/// The following are always kept:
+///
+/// - a group's newest 20 changes
+/// - unfinished changes
+/// - anything that a newer pinnace wrote
+/// - the change with the current pins
+/// - the last successful change and the newest external deploy of every service
+///
+/// Of the remaining entries, the oldest are removed beyond 50 changes and 50 records of external deploys per group, and
+/// beyond 4 MB in total. A record without a ticket is removed once it can never be claimed, that is, once its group has
+/// a ticket newer than the record's parent. No rule depends on a wall clock.
 pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     let mut store = StoreIndex::default();
     for one in stored {
@@ -152,7 +158,7 @@ pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     gone.into_iter().map(|chain| chain.ids).collect()
 }
 
-/// The number and total size of a group's objects of one kind.
+/// The count and total size of a group's changes, or of its records of external deploys.
 struct GroupUsage {
     count: usize,
     bytes: usize,
@@ -169,7 +175,7 @@ impl<'a> StoreIndex<'a> {
         }
     }
 
-    /// Returns the totals of each group's changes, and the removable ones, oldest first.
+    /// For each group, returns the space that its changes use and the removable changes, oldest first.
     fn changes(&self) -> Vec<(GroupUsage, Vec<DeletionChain>)> {
         let of = |tickets: &BTreeMap<u64, (&'a StoredConfig, &'a ChangeTicket)>| {
             let stays = self.stays(tickets);
@@ -205,8 +211,7 @@ impl<'a> StoreIndex<'a> {
         stays
     }
 
-    /// Returns the records that can never be claimed any more, and the logs of changes that no longer
-    /// exist.
+    /// Returns the records that can no longer be claimed, and the logs of changes that no longer exist.
     fn strays(&self) -> Vec<DeletionChain> {
         let claimed: BTreeSet<&ChangeId> =
             self.tickets.values().flat_map(BTreeMap::values).map(|(_, ticket)| &ticket.change).collect();
@@ -223,7 +228,7 @@ impl<'a> StoreIndex<'a> {
         records.chain(logs.copied()).map(|change| self.chain(None, change)).collect()
     }
 
-    /// Returns the totals of each group's records of external deploys, and the removable ones, oldest
+    /// For each group, returns the space that its records of external deploys use and the removable records, oldest
     /// first.
     fn seen(&self) -> Vec<(GroupUsage, Vec<DeletionChain>)> {
         let mut groups: BTreeMap<String, Vec<(&ChangeId, &ChangeRecord)>> = BTreeMap::new();
@@ -262,7 +267,7 @@ mod tests {
     use crate::plan::VERSION;
     use crate::swarm::GroupKey;
 
-    /// The objects of one group: each change has a ticket, a record of a given size and a log of 100 bytes.
+    /// A sample journal of one group. Each change has a ticket, a record of a given size and a log of 100 bytes.
     struct StoreSample {
         stored: Vec<StoredConfig>,
         group: GroupKey,
@@ -326,7 +331,7 @@ mod tests {
         (numbers, others)
     }
 
-    /// Returns a hundred failed changes of a group; `but` gives the exceptions as (number, state, letters).
+    /// Returns a group with a hundred failed changes. `but` lists the exceptions as (number, state, step letters).
     fn hundred(but: &[(u64, &str, &str)]) -> StoreSample {
         let mut shelf = StoreSample::new("stack/shop");
         for seq in 1..=100 {

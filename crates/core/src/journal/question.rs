@@ -1,4 +1,4 @@
-//! What a ticket says about the open question of its change, about the answers so far.
+//! Stores a change's open question, and the answers given so far, in its ticket.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,8 @@ const ANSWERED: &str = "pinnace.answered";
 struct StoredQuestion {
     #[serde(flatten)]
     open: OpenQuestion,
-    /// A hash of the summary that was written with it. An older program that takes over keeps this label, but not the summary.
+    /// A hash of the summary that was written with the question. An older pinnace that takes over keeps the question's
+    /// label but rewrites the summary, so a mismatch means that the question is stale.
     beside: String,
 }
 
@@ -35,13 +36,14 @@ impl TicketContent {
         self.stored_question().or_else(|| sentences::question(self))
     }
 
-    /// Sets the open question, or else the summary.
+    /// Stores or clears the open question. While a question is open, its text replaces `summary` in the ticket.
     pub fn set_question(&mut self, open: Option<OpenQuestion>, summary: String) {
         self.summary = open.as_ref().map_or(summary, |open| format!("waits for an answer: {}", open.text));
         self.set_json(QUESTION, open.map(|open| StoredQuestion { open, beside: self.summary_hash() }));
     }
 
-    /// Returns the open question if it is about a concern.
+    /// Returns the open question if it asks the operator to accept a `Concern`, such as a conflicting change or an
+    /// absent node.
     pub fn halt(&self, plan: &Plan) -> Option<OpenQuestion> {
         self.stored_question().or_else(|| sentences::halt(self, plan)).filter(|open| open.concern.is_some())
     }
@@ -56,7 +58,8 @@ impl TicketContent {
 }
 
 impl ChangeTicket {
-    /// Returns the step in whose hold the change waits. Any operator may decide about it, whether or not its owner lives.
+    /// Returns the index of the step whose canary hold the change is waiting in. Any operator may decide about the
+    /// hold, whether or not the change's owner is alive.
     pub fn held_unit(&self) -> Option<usize> {
         let labels = &self.labels;
         let Question::Held { unit } = labels.question()?.question else { return None };

@@ -1,4 +1,7 @@
-//! A release: the specs of a group at a moment when it worked. Core knows it without its values, which stay in the engine's client.
+//! Defines a *release*: the specs of a group at a time when the group worked.
+//!
+//! Core sees only an outline of each spec. The values stay in the engine crate's client. Start at [`GroupReleases`],
+//! and see `history::releases` for when releases are stored.
 
 use std::collections::BTreeSet;
 
@@ -10,28 +13,29 @@ use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// What was known of a service's spec when it was stored. A later variant says more in its favour.
+/// Whether a service's spec was known to work when its release was stored. The variants are ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SpecStanding {
-    /// It was in trouble, or nobody had asked its probe.
+    /// The service was unhealthy, or its probe had not been run.
     Unproven,
-    /// It was scaled to 0, or no run had ended.
+    /// The service was scaled to 0, or none of its runs had ended yet.
     Idle,
     Worked,
 }
 
-/// The spec of a service, in a release or in the swarm.
+/// An outline of a service's spec, from a release or from the swarm. It omits values such as those of environment
+/// variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecOutline {
-    /// A release knows a service by its name, because one that is created again has another id.
+    /// The service's full name. Releases identify services by name, because a recreated service has a new id.
     pub name: String,
-    /// The name without that of its stack.
+    /// The service's name without the stack prefix.
     pub short_name: String,
-    /// Equal for specs that differ at most in their replicas and forced restarts.
+    /// A fingerprint that is equal for specs that differ only in their replica count and forced restarts.
     pub state: Fingerprint,
     pub editable_fields: EditableFields,
-    /// The image as its stack file names it.
+    /// The image as it was written in the stack file.
     pub stack_image: Option<String>,
     pub content: SpecContent,
     pub orders: StartFirst,
@@ -42,14 +46,15 @@ pub struct ReleasedService {
     pub spec: SpecOutline,
     pub workload: Workload,
     pub standing: SpecStanding,
-    /// Set if it was seen in a crash loop of its own after it had worked, and not seen working again.
+    /// True if the spec later went into a crash loop that nothing else explains, and has not been seen working since.
     pub crashed_later: bool,
-    /// Its difference from the kept release with the next lower number.
+    /// How the spec differs from the kept release with the next lower number.
     pub changes: Vec<PartChange>,
 }
 
 impl ReleasedService {
-    /// Returns whether a restore of its release gives it this spec again.
+    /// True if restoring the release gives the service this spec again. One-off services and unproven specs are
+    /// skipped.
     pub fn is_restored(&self) -> bool {
         self.workload != Workload::Job && self.standing != SpecStanding::Unproven
     }
@@ -59,10 +64,10 @@ impl ReleasedService {
 pub struct Release {
     pub number: u64,
     pub stored: Option<Time>,
-    /// When the group last came to this state.
+    /// When the group last entered the state that the release holds.
     pub reached: Option<Time>,
     pub by: String,
-    /// Sorted by name.
+    /// Sorted by name, so that services can be found by binary search.
     pub services: Vec<ReleasedService>,
 }
 
@@ -71,7 +76,7 @@ impl Release {
         self.services.binary_search_by_key(&name, |service| &service.spec.name).ok().map(|at| &self.services[at])
     }
 
-    /// Returns the standing of a spec, if the release has it.
+    /// Returns the standing that the release recorded for `spec`, or `None` if the release does not contain that spec.
     pub(crate) fn standing_of(&self, spec: &SpecOutline) -> Option<SpecStanding> {
         self.service(&spec.name).filter(|own| own.spec.state == spec.state).map(|own| own.standing)
     }
@@ -97,18 +102,19 @@ pub struct SkippedRelease {
     pub fault: ReleaseFault,
 }
 
-/// A service of a release that crashed later. Releases cannot be edited, so this is stored beside them.
+/// Marks a service whose spec in a release later went into a crash loop. Releases cannot be edited, so the mark is
+/// stored separately.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CrashMark {
     pub release: u64,
     pub service: String,
 }
 
-/// What something other than pinnace has removed.
+/// What was deleted outside pinnace: the encryption key, or some releases.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReleaseLoss {
     Key,
-    /// The newest releases of these groups, at least.
+    /// At least the newest release of each of these groups was deleted.
     Releases(Vec<GroupKey>),
 }
 
@@ -126,12 +132,13 @@ impl ReleaseLoss {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupReleases {
-    /// The one that was reached last comes first. After a rollback, that is not the highest number.
+    /// The readable releases, most recently reached first. After a rollback, the first release does not have the
+    /// highest number.
     pub kept: Vec<Release>,
     pub skipped: Vec<SkippedRelease>,
-    /// The group's specs when the releases were read.
+    /// The specs that the group had in the swarm when the releases were read.
     pub present: Vec<SpecOutline>,
-    /// Why none could be read.
+    /// The error, if the releases could not be read at all.
     pub failure: Option<String>,
 }
 
@@ -140,7 +147,7 @@ impl GroupReleases {
         self.kept.iter().find(|release| release.number == number)
     }
 
-    /// Gives the releases these marks, and no others.
+    /// Sets `crashed_later` on exactly the released services that `marks` lists.
     pub fn mark(&mut self, marks: &BTreeSet<CrashMark>) {
         for release in &mut self.kept {
             for service in &mut release.services {
@@ -150,7 +157,8 @@ impl GroupReleases {
         }
     }
 
-    /// Returns the last release that would restore some services of a scope, none of which has crashed since.
+    /// Returns the most recently reached release that would restore a service in `scope`, and in which no service in
+    /// `scope` has crashed since.
     pub fn last_with(&self, scope: &Scope) -> Option<&Release> {
         self.kept.iter().find(|release| {
             let mut named =
@@ -159,21 +167,23 @@ impl GroupReleases {
         })
     }
 
-    /// Iterates over the specs of a service that worked when they were stored, the last one first.
+    /// Iterates over the releases in which the named service worked when they were stored, most recently reached first.
     pub(crate) fn passed(&self, name: &str) -> impl Iterator<Item = (&Release, &ReleasedService)> {
         self.kept.iter().filter_map(move |release| {
             Some((release, release.service(name).filter(|service| service.standing == SpecStanding::Worked)?))
         })
     }
 
-    /// Iterates over those of them that have not crashed since.
+    /// Iterates over the named service's released specs that worked and have not crashed since, most recently reached
+    /// first.
     pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
         self.passed(name)
             .filter(|(_, service)| !service.crashed_later)
             .map(|(release, service)| (release, &service.spec))
     }
 
-    /// Iterates over the specs that a service can go back to: those that worked, and those of a periodic one that waited for its turn.
+    /// Iterates over the released specs that the named service can be rolled back to. These are the specs that worked,
+    /// and the specs of a periodic service that was waiting for its next run.
     pub(crate) fn targets(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
         self.kept.iter().filter_map(move |release| {
             let service = release.service(name)?;
@@ -194,12 +204,12 @@ impl GroupReleases {
         self.present.iter().find(|spec| spec.name == name)
     }
 
-    /// Returns whether the present spec of a service worked in some release.
+    /// True if some release shows that the named service's current spec worked.
     pub fn proves(&self, name: &str) -> bool {
         self.present(name).is_some_and(|present| self.worked(name).any(|(_, kept)| kept.state == present.state))
     }
 
-    /// Returns whether the group has exactly the specs of a release.
+    /// True if the group currently has exactly the specs of this release.
     pub fn is_present(&self, release: &Release) -> bool {
         release.services.len() == self.present.len()
             && self.present.iter().all(|spec| release.standing_of(spec).is_some())

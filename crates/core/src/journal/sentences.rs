@@ -1,4 +1,5 @@
-//! What earlier versions stored only as sentences. These texts are theirs: they stay, however the product words things now.
+//! Parses information that earlier versions of pinnace stored only as sentences. The strings here must match what those
+//! versions wrote, so do not update them when the product's wording changes.
 
 use super::{ChangeTicket, TicketContent};
 use crate::change::{Concern, OpenQuestion, Question};
@@ -6,7 +7,8 @@ use crate::finding::Code;
 use crate::plan::{Plan, StepState};
 use crate::swarm::{ChangeId, GroupKey};
 
-/// Reads a summary. Of its questions, only that of a hold decides anything.
+/// Parses the open question from the summary of a ticket that an earlier version wrote. Only a question about a hold
+/// affects any decision, so all others become `Question::Stopped`.
 pub(super) fn question(labels: &TicketContent) -> Option<OpenQuestion> {
     let text = labels.summary.strip_prefix("waits for an answer: ")?;
     let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
@@ -20,7 +22,8 @@ pub(super) fn question(labels: &TicketContent) -> Option<OpenQuestion> {
 pub(super) fn halt(labels: &TicketContent, plan: &Plan) -> Option<OpenQuestion> {
     let open = question(labels)?;
     let concern = if open.text.starts_with("Patroni cannot be reached (") {
-        // The member's name came last, and may be cut off. Without Patroni, members are taken in the order of the plan.
+        // The member's name came last in the text and may be cut off. Without Patroni, members are updated in plan
+        // order.
         let (step, _) = plan.active().find(|(at, step)| {
             step.members().next().is_some()
                 && matches!(labels.units.get(*at), Some(StepState::Untouched | StepState::Updating))
@@ -39,7 +42,7 @@ fn named_change(text: &str) -> Option<ChangeId> {
 }
 
 impl Plan {
-    /// Returns whether the plan warns of a change that touches the same tasks.
+    /// True if the plan already warns that `change` affects the same tasks.
     pub fn warns_of(&self, change: &ChangeId) -> bool {
         if !self.concurrent.is_empty() {
             return self.concurrent.contains(change);
@@ -50,13 +53,13 @@ impl Plan {
 }
 
 impl ChangeTicket {
-    /// Without its label, only the summary tells.
+    /// True if the change may be of this kind. If the ticket has no kind label, the summary is searched for the word.
     fn may_be(&self, kind: &str) -> bool {
         self.labels.kind().map_or_else(|| self.labels.summary.contains(kind), |own| own == kind)
     }
 
     pub(crate) fn may_be_rollback(&self) -> bool {
-        // Earlier programs labelled a restore as a deploy.
+        // Earlier versions labelled the restore of a release as a deploy.
         self.may_be("rollback") || self.labels.summary.starts_with("restore release ")
     }
 

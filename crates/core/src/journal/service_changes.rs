@@ -1,4 +1,4 @@
-//! The journal as it concerns one service.
+//! Selects the steps in a group's journal that affect one service.
 
 use super::{ChangeEntry, ExternalDeploy, GroupHistory};
 use crate::change::ChangeState;
@@ -6,7 +6,7 @@ use crate::plan::{ImageStep, PlacedImageStep, Plan, Step, StepState};
 use crate::swarm::ServiceId;
 use crate::time::Time;
 
-/// A step of a change, with how far it got.
+/// A step of a recorded change, together with the state that the step reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JournaledStep<'a> {
     pub entry: &'a ChangeEntry,
@@ -15,7 +15,7 @@ pub(crate) struct JournaledStep<'a> {
     pub state: StepState,
 }
 
-/// The step of a change that is about the image or the template of a service.
+/// A step of a recorded change that concerns a service's image or task template.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ServiceChange<'a> {
     pub entry: &'a ChangeEntry,
@@ -33,31 +33,32 @@ impl<'a> ServiceChange<'a> {
         Self { entry, plan, at, step, image, state: entry.spec_state(at) }
     }
 
-    /// Returns when the change began: by the owner's clock, else by that of the swarm's leader.
+    /// Returns when the change began, by the owner's clock if available and otherwise by the leader's.
     pub fn began(&self) -> Option<Time> {
         self.entry.ticket.labels.at.or(self.entry.ticket.created)
     }
 
-    /// To undo a rollback is none.
+    /// True if the step rolls the service back. A step that undoes an earlier rollback does not count.
     pub fn is_rollback(&self) -> bool {
         self.plan.goes_back() && !self.image.undoes_rollback
     }
 
-    /// Returns whether the service had what the step wanted when the change ended.
+    /// True if the step's edit remains in effect, meaning that it was made and neither rolled back nor superseded.
     pub(crate) fn left_result(&self) -> bool {
         !matches!(self.state, StepState::Untouched | StepState::RolledBack | StepState::Superseded)
     }
 }
 
 impl ChangeEntry {
-    /// `None` also if the record was not read.
+    /// Returns this change's update of a service. Returns `None` if there is none, the change was abandoned, or its
+    /// record is unread.
     pub(crate) fn update_of(&self, service: &ServiceId) -> Option<ServiceChange<'_>> {
         let plan = &self.record.as_ref().filter(|_| self.ticket.labels.state != ChangeState::Abandoned)?.plan;
         Some(ServiceChange::new(self, plan, plan.image_update(service)?))
     }
 }
 
-/// All of these go from the newest change to the oldest, as far as the records were read.
+/// These iterators go from the newest change to the oldest. Those over steps skip changes whose records are unread.
 impl GroupHistory {
     pub(crate) fn steps(&self) -> impl Iterator<Item = JournaledStep<'_>> {
         let plans = self.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
@@ -67,12 +68,13 @@ impl GroupHistory {
         })
     }
 
-    /// Iterates over the steps that would edit the image or the template of a service, or restart its tasks.
+    /// Iterates over the steps that were planned to edit a service's image or task template, or to restart its tasks.
     pub(crate) fn updates_of(&self, service: &ServiceId) -> impl Iterator<Item = ServiceChange<'_>> {
         self.newest_first().filter_map(|entry| entry.update_of(service))
     }
 
-    /// Like [`Self::updates_of`], with the steps that had nothing to do or were blocked.
+    /// Iterates over all image steps of a service. Unlike [`Self::updates_of`], this includes steps that were blocked
+    /// or had nothing to do.
     pub(crate) fn image_steps_of(&self, service: &ServiceId) -> impl Iterator<Item = ServiceChange<'_>> {
         self.newest_first().filter_map(|entry| {
             let plan = &entry.record.as_ref()?.plan;
@@ -84,7 +86,8 @@ impl GroupHistory {
         self.sightings().filter(move |seen| seen.service_id == *service)
     }
 
-    /// Iterates over the changes that may have done something, and whose records can still be read.
+    /// Iterates over the changes whose records have not been read yet. Abandoned changes and records known to be
+    /// missing are skipped.
     pub(crate) fn unread_changes(&self) -> impl Iterator<Item = &ChangeEntry> {
         self.newest_first().filter(|entry| {
             entry.record.is_none() && !self.is_gone(entry) && entry.ticket.labels.state != ChangeState::Abandoned

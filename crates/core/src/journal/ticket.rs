@@ -1,4 +1,10 @@
-//! Tickets: the mutable part of a change in the journal.
+//! Defines the *ticket*: the mutable part of a change in the journal.
+//!
+//! A ticket is a Docker config whose name contains the group's next change number. Config names are unique, so creating
+//! the ticket *claims* the group for the change. The process that carries out the change is its *owner*, and writes the
+//! progress into the config's labels.
+//!
+//! Start at [`ChangeTicket`] and [`TicketContent`]. [`TicketIdleTimer`] detects an owner that has stopped writing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,57 +22,56 @@ use crate::swarm::id::ChangeId;
 use crate::text::sanitize::{clean, without_middle};
 use crate::time::{ClockOffset, SwarmTime, Time};
 
-/// The ticket of a change: claim, order, progress and outcome.
+/// The journal entry that claims a group for a change, and records the change's number, progress and outcome.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChangeTicket {
     /// The id of the Docker config that stores the ticket.
     pub config: String,
-    /// The config's version index; every write is a compare-and-swap on it.
+    /// The config's version index. Every write to the ticket is a compare-and-swap on this index.
     pub index: u64,
-    /// The time of the claim.
+    /// When the ticket was created, which is when the change claimed its group.
     pub created: Option<Time>,
-    /// The time of the last ticket write: the end of a change that has ended.
+    /// When the ticket was last written. For a change that has ended, this is its end time.
     pub written: Option<Time>,
-    /// The offset between the clocks when it was read.
+    /// The offset between this machine's clock and the managers' clock when the ticket was read.
     pub clock_offset: ClockOffset,
-    /// The change's number within its group, from 1.
+    /// The change's number within its group, starting at 1.
     pub seq: u64,
-    /// The protocol version that the change needs; a ticket above [`VERSION`] is only displayed.
+    /// The protocol version that the change requires. A ticket with a version above [`VERSION`] is only displayed.
     pub v: u32,
     /// The change's id, a `UUIDv7`.
     pub change: ChangeId,
-    /// The first 20 hexadecimal digits of the SHA-256 of the group's text.
+    /// The first 20 hexadecimal digits of the SHA-256 of the group's full name, such as `stack/shop`.
     pub group_hash: String,
-    /// The mutable part.
     pub labels: TicketContent,
 }
 
 /// The part of a ticket that its owner writes, stored as labels of the config.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TicketContent {
-    /// The group's text, such as `stack/shop`.
+    /// The group's full name, such as `stack/shop`.
     pub group: String,
-    /// The owner's random name; empty if nobody owns the change.
+    /// The random name of the process that owns the change, or empty if the change has no owner.
     pub owner: String,
     /// The heartbeat: a counter of the owner's writes.
     pub beat: u64,
     pub state: ChangeState,
     /// The state of each step, in the plan's order.
     pub units: Vec<StepState>,
-    /// The POST that is about to be made, or in doubt.
+    /// The update request that is about to be sent, or whose result is still uncertain.
     pub post: Option<UpdateIntent>,
-    /// The operator: user, sudo, ssh origin, host.
+    /// The operator who started the change: the user, the `sudo` caller, the SSH origin and the host.
     pub by: String,
-    /// The operator's reason for the change; may be empty.
+    /// The operator's reason for the change, or empty if none was given.
     pub why: String,
-    /// The start time, by the owner's clock.
+    /// When the change started, by the owner's clock.
     pub at: Option<Time>,
-    /// A one-line summary for display; stored with at most 200 bytes.
+    /// A one-line summary for display. At most 200 bytes of it are stored.
     pub summary: String,
-    /// The owner's process identity, `host boot-id pid`: on the same machine, a process that is gone is
-    /// detected at once.
+    /// The owner's process as `host boot-id pid`. On the same machine, this shows immediately whether the owner has
+    /// exited.
     pub home: String,
-    /// The labels that not every ticket has, and those of a newer version; they are kept when the ticket is written.
+    /// Optional labels, and labels from a newer version. They are preserved when the ticket is written.
     pub extra: BTreeMap<String, String>,
 }
 
@@ -75,10 +80,10 @@ pub fn ticket_name(group: &GroupKey, seq: u64) -> String {
 }
 
 impl TicketContent {
-    /// Returns the labels of the config, as they are stored.
+    /// Serializes the ticket into the labels of its Docker config.
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
-        // An older program would end the change and leave the policy in the spec.
+        // Raise the version, because an older pinnace would end the change and leave the temporary policy in the spec.
         let v = if labels.contains_key(POLICIES) { v.max(TAGGED_VERSION) } else { v };
         let v = match (self.json::<PolicyChoice>(EXECUTION), GroupKey::parse(&self.group)) {
             (Some(choice), Some(group)) if choice.is_binding(&group) => v.max(GATED_VERSION),
@@ -109,25 +114,28 @@ impl TicketContent {
         &self.summary[..self.summary.floor_char_boundary(200)]
     }
 
-    /// Returns whether both are stored as the same labels; a long summary is truncated there.
+    /// True if both tickets serialize to the same labels. Unlike `==`, this ignores the part of a long summary that is
+    /// not stored.
     pub fn is_stored_as(&self, other: &Self) -> bool {
         self.write(VERSION, "", "") == other.write(VERSION, "", "")
     }
 }
 
-/// The label with the temporary policies, as JSON; absent while there is none.
+/// The ticket label that lists the temporary update policies as JSON. It is absent if there are none.
 const POLICIES: &str = "pinnace.policies";
-/// The label with a hold that stays in the engine's previous spec.
+/// The ticket label for a canary's hold policy that remains in the service's previous spec.
 const FORMER_HOLD: &str = "pinnace.former-hold";
 
-/// The label that names the job of a change, from before it is created.
+/// The ticket label that names the change's helper job. It is written before the job is created.
 const JOB: &str = "pinnace.job";
-/// The label that names a switchover, from before it is asked for until it is answered.
+/// The ticket label that names a Patroni switchover. It is set before the request is sent, and removed after the
+/// answer.
 const SWITCHOVER: &str = "pinnace.switchover";
-/// The label with the policy that an operator chose at a takeover, as JSON; it overrides the record's.
+/// The ticket label with the policy that an operator chose at a takeover, as JSON. It overrides the policy in the
+/// record.
 const EXECUTION: &str = "pinnace.execution";
 const KIND: &str = "pinnace.kind";
-/// The label with the reason why a step failed.
+/// The ticket label that explains why the first failed step failed.
 const CAUSE: &str = "pinnace.cause";
 
 impl TicketContent {
@@ -150,7 +158,7 @@ impl TicketContent {
         self.extra.get(KIND).map(String::as_str)
     }
 
-    /// Says what the change does, for those who have not read its record.
+    /// Stores the kind of change in the ticket, such as `rollback` or `drain`, so that readers do not need the record.
     pub fn set_kind(&mut self, plan: &Plan) {
         let drains = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain));
         let kind = if plan.restored_release().is_some() { PlanKind::Rollback } else { plan.kind };
@@ -165,7 +173,8 @@ impl TicketContent {
         self.extra.get(CAUSE).map(|text| clean(text))
     }
 
-    /// Keeps the first cause. Of a long one the middle goes: an engine's error ends with its reason.
+    /// Stores the cause of a failure, unless a cause is already stored. A long text is shortened in the middle, because
+    /// Docker's errors end with their reason.
     pub fn note_cause(&mut self, text: &str) {
         self.extra.entry(CAUSE.to_owned()).or_insert_with(|| without_middle(clean(text), 240));
     }
@@ -182,12 +191,12 @@ impl TicketContent {
         self.set(SWITCHOVER, what);
     }
 
-    /// Returns whether Patroni may be carrying out a switchover of this change.
+    /// True if Patroni may still be carrying out a switchover that this change requested.
     pub fn has_switchover(&self) -> bool {
         self.extra.contains_key(SWITCHOVER)
     }
 
-    /// Returns the policies that may still have to be restored; none if the label cannot be read.
+    /// Returns the temporary update policies that may still have to be reverted. Empty if the label cannot be read.
     pub fn policies(&self) -> Vec<TemporaryPolicy> {
         self.json(POLICIES).unwrap_or_default()
     }
@@ -205,15 +214,15 @@ impl TicketContent {
     }
 }
 
-/// The number above every possible number of a change: no group gets there.
+/// An upper bound for change numbers, which no real group reaches.
 const BEYOND: u64 = 1 << 53;
 
-/// Returns the mistake in a number as it stands in a ticket's name; `None` if a change can have it.
+/// Validates the change number in a ticket's name. Returns an error message, or `None` if the number is valid.
 pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
     match number.parse::<u64>() {
-        // A number in another form would count twice.
+        // A second spelling such as `01` would allow two tickets with the same number.
         Ok(seq) if seq == 0 || seq.to_string() != number => Some("the entry's name does not end with a change number"),
-        // One near the largest would leave none for the next change.
+        // A number close to the limit would leave no number for the next change.
         Ok(seq) if seq < BEYOND - 1 => None,
         Ok(_) => Some("the entry's change number is too large"),
         Err(_) => Some("the entry's name does not end with a change number"),
@@ -225,19 +234,20 @@ impl ChangeTicket {
         self.group().map_or_else(|| clean(&self.change), |group| crate::swarm::id::change_name(&group.name, self.seq))
     }
 
-    /// Returns whether a text is its name, `shop#3` or `stack/shop#3`.
+    /// True if the text is this change's name, such as `shop#3` or `stack/shop#3`.
     pub(super) fn is_named(&self, text: &str) -> bool {
         let Some((group, number)) = text.rsplit_once('#') else { return false };
         number == self.seq.to_string()
             && (group == self.labels.group || self.group().is_some_and(|own| own.name == group))
     }
 
-    /// Returns the time of the claim as the managers wrote it.
+    /// Returns when the ticket was created, by the managers' clock.
     pub(crate) fn claimed(&self) -> Option<SwarmTime> {
         self.created.map(|at| self.clock_offset.to_swarm(at))
     }
 
-    /// Parses a ticket from its config; `None` if the name is not that of a ticket, or the labels name another group.
+    /// Parses a ticket from its Docker config. Returns `None` if the name is not a ticket's name, or the labels refer
+    /// to another group.
     pub fn read(
         config: &str,
         index: u64,
@@ -283,14 +293,13 @@ impl ChangeTicket {
         })
     }
 
-    /// Returns whether a version of the protocol that this program does not know wrote the ticket, or the config has no
-    /// valid version label.
+    /// True if the ticket has a protocol version that this pinnace does not know, or has no valid version label.
     pub fn is_foreign(&self) -> bool {
         !(FIRST_VERSION..=VERSION).contains(&self.v)
     }
 
-    /// Returns the policy under which the change goes on; `None` if it has a format, a step, a gate or a policy that only a newer
-    /// pinnace knows.
+    /// Returns the policy with which the change would be resumed. Returns `None` if the change has a format, step, gate
+    /// or policy that only a newer pinnace knows.
     pub fn resumable_policy(&self, record: &ChangeRecord) -> Option<PolicyChoice> {
         if self.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
             return None;
@@ -299,12 +308,13 @@ impl ChangeTicket {
         if self.labels.extra.contains_key(EXECUTION) { self.labels.json(EXECUTION) } else { Some(recorded) }
     }
 
-    /// Returns whether nothing was ever posted for the change: no step is touched and no POST is announced.
+    /// True if the change never posted anything: all steps are untouched, and no update is announced.
     pub fn is_unbegun(&self) -> bool {
         self.labels.post.is_none() && self.labels.units.iter().all(|step| *step == StepState::Untouched)
     }
 
-    /// Returns whether a record is that of this change: its plan names the same group, and the number before this one.
+    /// True if the record belongs to this ticket: it has the same change id and group, and its plan's parent is the
+    /// preceding change number.
     pub fn is_described_by(&self, record: &ChangeRecord) -> bool {
         let plan = &record.plan;
         record.change == self.change
@@ -312,37 +322,37 @@ impl ChangeTicket {
             && plan.group.hash() == self.group_hash
     }
 
-    /// Returns the group; `None` if its text cannot be parsed.
+    /// Parses the change's group from its label. Returns `None` if the label is malformed.
     pub fn group(&self) -> Option<GroupKey> {
         GroupKey::parse(&self.labels.group)
     }
 }
 
-// The orders that a ticket names: who pressed what, and who took the change over. Every manager reads them with the ticket, also
-// while the change runs.
+// Orders record who told a change to do what, and who took it over. They are stored in the ticket, so every manager can
+// read them while the change runs.
 
-/// The label with the newest orders.
+/// The ticket label that lists the most recent operator orders.
 const LABEL: &str = "pinnace.orders";
-/// The number of orders that are kept.
+/// The maximum number of operator orders that a ticket keeps.
 const MOST: usize = 8;
-/// The most characters of an operator's name.
+/// The maximum number of characters stored for an operator's name in an order.
 const NAME: usize = 80;
-/// The word for a takeover.
+/// The order that is stored when an operator takes a change over.
 pub const TAKEOVER: &str = "take over";
 
-/// An order of an operator to a change.
+/// An order that an operator gave to a running change, as stored in its ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OperatorCommandEntry {
-    /// The time of the order, by the clock of the operator's machine.
+    /// When the order was given, by the clock of the operator's machine.
     pub at: Time,
-    /// The order, in the words of the console, such as `roll back`; or `take over`.
+    /// The order as the console labels it, such as `roll back`, or `take over` for a takeover.
     pub order: String,
-    /// The operator who gave it.
+    /// The operator who gave the order.
     pub by: String,
 }
 
 impl TicketContent {
-    /// Returns the newest orders, the oldest first; none if the label cannot be read.
+    /// Returns the operator orders stored in the ticket, oldest first. Empty if the label cannot be read.
     pub fn orders(&self) -> Vec<OperatorCommandEntry> {
         let read = |line: &str| {
             let mut parts = line.splitn(3, '/');
@@ -352,7 +362,7 @@ impl TicketContent {
         self.extra.get(LABEL).into_iter().flat_map(|text| text.split('|')).filter_map(read).collect()
     }
 
-    /// Adds an order, and drops the oldest if there are too many.
+    /// Appends an operator's order, and drops the oldest order if the ticket has too many.
     pub fn add_order(&mut self, order: OperatorCommandEntry) {
         let mut all = self.orders();
         all.push(order);
@@ -365,22 +375,22 @@ impl TicketContent {
     }
 }
 
-/// Returns a short name for an operator as the journal describes one: the user who called `sudo`, else the user.
+/// Shortens the journal's description of an operator to a user name. The caller of `sudo` is preferred if there is one.
 pub fn operator_name(by: &str) -> String {
     let behind = by.split_once("(sudo by ").map(|(_, rest)| rest);
     clean(behind.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())
 }
 
-/// The time without a ticket write after which the owner shows no sign of life.
+/// How long a ticket must go unwritten before its owner counts as showing no sign of life.
 pub const STILL: Duration = Duration::from_secs(30);
-/// The longest response time of a read that counts; a slower or failed read restarts the wait.
+/// The longest response time for a ticket read to count towards the idle time. A slower or failed read restarts the
+/// wait.
 pub(crate) const PROMPT: Duration = Duration::from_secs(2);
 
-/// The time for which a ticket's version index did not move, counted only between reads that were answered
-/// promptly.
+/// Measures how long a ticket's version index has stayed the same. Only time between promptly answered reads counts.
 ///
-/// While the swarm takes no writes, a live owner looks the same. The verdict is therefore "no sign of
-/// life", never "dead".
+/// A live owner looks just as idle while the swarm accepts no writes. The verdict is therefore "no sign of life", never
+/// "dead".
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TicketIdleTimer {
     index: u64,
@@ -388,10 +398,10 @@ pub struct TicketIdleTimer {
 }
 
 impl TicketIdleTimer {
-    /// Applies a read of the ticket, and returns whether the index has not moved for [`STILL`].
+    /// Records a read of the ticket. Returns true if the version index has stayed the same for [`STILL`].
     ///
-    /// `asked` and `answered` are the times of the request and of the answer, by a local clock that
-    /// includes suspension, like the boot clock.
+    /// `asked` and `answered` are the times of the request and the answer. They must come from a local clock that keeps
+    /// running during suspend, such as the boot clock.
     pub fn read(&mut self, index: u64, asked: Duration, answered: Duration) -> bool {
         if answered.saturating_sub(asked) > PROMPT {
             self.since = None;
@@ -405,19 +415,19 @@ impl TicketIdleTimer {
         asked.saturating_sub(since) >= STILL
     }
 
-    /// Returns how long the index had not moved when the latest read was `asked`.
+    /// Returns how long the ticket's version index had stayed the same at `asked`, the time of the latest request.
     pub fn idle(&self, asked: Duration) -> Duration {
         self.since.map_or(Duration::ZERO, |since| asked.saturating_sub(since))
     }
 
-    /// Applies a failed read: the wait starts again with the next one.
+    /// Records a failed read of the ticket, which restarts the wait.
     pub fn failed(&mut self) {
         self.since = None;
     }
 }
 
 impl Progress {
-    /// Returns the progress that a ticket records, for a plan with this many steps.
+    /// Rebuilds a change's progress from its ticket. `steps` is the number of steps in the plan.
     pub fn of_ticket(ticket: &ChangeTicket, steps: usize) -> Self {
         let mut progress = Self::new(steps);
         progress.seq = ticket.seq;
@@ -440,8 +450,8 @@ impl Progress {
 }
 
 impl ChangeTicket {
-    /// Returns the failed members of a database about which nobody was asked. An order to continue does not pass those: the
-    /// interruption must not take their image to another member.
+    /// Returns the steps of failed database members that no operator has been asked about. An order to continue must
+    /// not pass these steps, so that an interruption cannot spread their image to another member.
     pub fn unanswered_failures(&self, plan: &crate::plan::Plan) -> Vec<usize> {
         let back = crate::change::OperatorCommand::RollBack.label();
         if self.labels.question().is_some() || self.labels.orders().iter().any(|entry| entry.order == back) {

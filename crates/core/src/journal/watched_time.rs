@@ -1,41 +1,41 @@
-//! The times at which pinnace watched a cluster from this machine, and those at which it did not: what happened then may be
-//! missing in the timeline.
+//! Tracks when this machine was watching a cluster. Events from the unwatched periods may be missing from the timeline.
 
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// The time after which a watcher without a new sign of life has ended: they come once a minute.
+/// A watcher that has shown no sign of life for this long counts as ended. Watchers record a sign of life once a
+/// minute.
 const SILENT: Duration = Duration::from_secs(150);
 
-/// A time at which a console or a verb watched the cluster.
+/// A period in which a console or a command watched the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchedTime {
     pub from: Time,
-    /// The end; for a watcher that still runs or was killed, its last sign of life.
+    /// The end of the period. For a watcher that is still running or was killed, this is its last sign of life.
     pub until: Time,
-    /// Set if the watcher recorded its end.
+    /// True if the watcher recorded its own end, as opposed to still running or having been killed.
     pub is_ended: bool,
 }
 
-/// A time at which nobody watched the cluster from this machine.
+/// A period in which nothing on this machine watched the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnwatchedTime {
-    /// The beginning; `None` if no earlier watcher is known.
+    /// The start of the period, or `None` if no earlier watcher is known.
     pub from: Option<Time>,
     pub until: Time,
 }
 
-/// Returns the times without a watcher up to now, the oldest first. Each counts, however short: a service can be removed in
-/// a second.
+/// Returns the gaps between the watched periods up to `now`, oldest first. Even the shortest gap counts, because a
+/// service can be removed within a second.
 pub fn unwatched(mut watched: Vec<WatchedTime>, now: Time) -> Vec<UnwatchedTime> {
-    // The clock was ahead then, or was put back: until when it watched is not known.
+    // A time in the future means that the clock was ahead or has been set back, so the end of that period is unknown.
     watched.retain(|time| time.from <= now);
     for one in &mut watched {
         if one.until.since(now) >= SILENT {
             one.until = one.from;
         } else if !one.is_ended && now.since(one.until) < SILENT {
-            // It may still run.
+            // The watcher may still be running.
             one.until = now;
         }
     }

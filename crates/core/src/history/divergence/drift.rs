@@ -1,4 +1,6 @@
-//! Drift: a service has another image than its pin in force, because another tool changed it.
+//! Detects drift: a service's image differs from its current pin, usually because another tool changed the image.
+//!
+//! Start at [`of`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,46 +17,47 @@ use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service, 
 use crate::time::Time;
 use crate::world::World;
 
-/// The drift of one service: the image that its pin demands, and the image that it has.
+/// A mismatch between the image that a service's pin requires and the image in the service's spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Drift {
-    /// The key of the pin in force that covers the service.
+    /// The key of the pin that applies to the service.
     pub key: PinScope,
-    /// The demanded image: with the digest that the pin's change resolved, else as the pin names it.
+    /// The image that the pin requires. It includes the digest if the change that applied the pin resolved one.
     pub due: String,
-    /// The editable fields exactly as the pin's change left them; `None` if no change of ours applied the pin.
+    /// The editable spec fields as they were right after the pin was applied. `None` if no pinnace change applied the
+    /// pin.
     pub editable_fields: Option<EditableFields>,
-    /// The image reference that the service has.
+    /// The image currently in the service's spec.
     pub has: String,
-    /// The time of the external change, as the engine reports it.
+    /// When the service was last updated, according to Docker.
     pub since: Option<Time>,
-    /// The time at which the service is last known to have had the demanded image.
+    /// The last time that the service is known to have had the pinned image.
     pub right: Option<Time>,
     pub by: DriftAuthor,
 }
 
-/// The likely author of an external change, deduced from labels, update status and journal.
+/// Who probably caused a drift, judging by the service's labels, its update status and the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DriftAuthor {
-    /// `docker stack deploy`: the last update wrote exactly this image into the stack's label.
+    /// `docker stack deploy`, recognized because the last update also wrote the image into the stack's image label.
     StackDeploy,
-    /// The pgEdge control plane, because it owns the service.
+    /// The pgEdge control plane, which is suspected because it manages the service.
     ControlPlane,
-    /// A change of pinnace that did not complete, but whose image the service still has; holds the change's name.
+    /// The named pinnace change, which updated the service but did not complete.
     Change(String),
-    /// The engine, by an automatic rollback.
+    /// Docker's automatic rollback after a failed update.
     Engine,
-    /// A client that requested the engine's rollback.
+    /// A client that asked Docker for a rollback, as `docker service rollback` does.
     ServiceRollback,
     Unknown,
 }
 
 impl DriftAuthor {
-    /// Describes the author, as a phrase with "by".
+    /// Describes the author in a phrase such as "by another tool".
     pub fn describe(&self) -> String {
         match self {
             Self::StackDeploy => "by `docker stack deploy`".to_owned(),
-            // It owns the service, but nothing shows that it was not a person.
+            // The control plane manages the service, but a person may have made the edit.
             Self::ControlPlane => "by another tool, possibly the pgEdge control plane".to_owned(),
             Self::Change(change) => format!("by change {change}, which did not complete"),
             Self::Engine => "by Docker's automatic rollback".to_owned(),
@@ -65,13 +68,13 @@ impl DriftAuthor {
 }
 
 impl Drift {
-    /// Says by whom, and since when that is seen.
+    /// Describes who caused the drift and since when it has been seen.
     pub(crate) fn brief(&self) -> String {
         self.by_whom("")
     }
 
-    /// Describes the drift in one sentence: the author and both times. It holds no
-    /// ages, so that the text stays the same.
+    /// Describes who caused the drift, since when it has been seen, and when the image last matched the pin. The times
+    /// are absolute, so the text does not change as time passes.
     pub fn describe(&self) -> String {
         self.by_whom("changed ") + &dated("last matched", self.right)
     }
@@ -86,11 +89,12 @@ fn dated(what: &str, at: Option<Time>) -> String {
     at.map(|at| format!(", {what} {} {} UTC", at.date(0), &at.clock(0)[..5])).unwrap_or_default()
 }
 
-/// Returns the drift of a service from its pin in force; `None` if it has the demanded image, no pin covers it, or a change of
-/// it is unfinished, or may be.
+/// Compares a service's image with its pin in `in_force`. Returns `None` if they match, if no pin applies, or if an
+/// unfinished change may be updating the service.
 pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service) -> Option<Drift> {
     let (key, pinned) = in_force.effective(group, service)?;
-    // What a change is replacing has not drifted. Without its record, nobody knows what that is.
+    // A service that a change is updating has not drifted. Until the change's record is read, that could be any
+    // service.
     let history = world.history(group);
     let replaces = |entry: &ChangeEntry| {
         entry.update_of(&service.id).is_some() || (entry.record.is_none() && !history.is_gone(entry))
@@ -101,8 +105,8 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     let floating = in_force.rules_for(group, service).floating.unwrap_or(false);
     let steps: Vec<ServiceChange<'_>> = history.updates_of(&service.id).collect();
     let done = steps.iter().find(|step| step.state == StepState::Done);
-    // The image that the pin's change left is what the pin resolved to, with digest. A
-    // floating pin is held to its tag only.
+    // The change that applied the pin recorded the digest that the pin resolved to. A floating pin only requires its
+    // tag.
     let fixed = done.filter(|step| !floating && (pinned == MANIFEST || means(pinned, &step.image.to.image)));
     let due = match fixed {
         Some(step) => step.image.to.image.clone(),
@@ -118,7 +122,8 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     let past = Past::of(world, service);
     let right = past.deploys.iter().find(|deploy| is_right(&due, deploy.image)).and_then(|deploy| deploy.until);
     let by = match steps.first() {
-        // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
+        // A service whose step is done keeps the new image even if the change does not complete, while the pins stay
+        // unchanged.
         Some(step) if step.image.to.image == has => DriftAuthor::Change(step.entry.ticket.name()),
         _ => likely_author(service),
     };
@@ -126,7 +131,7 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     Some(Drift { key: key.clone(), due, editable_fields, has: has.to_owned(), since, right, by })
 }
 
-/// Returns whether an image is a further build under the moving tag of a pin. A pin without a digest holds none of those back.
+/// True if the image `has` is a newer build of the pin's moving tag. A pin without a digest allows such builds.
 fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChange<'_>]) -> bool {
     let Some(tag) = ImageRef::parse(pinned).ok().filter(|pin| pin.digest.is_none()).and_then(|pin| pin.tag) else {
         return false;
@@ -143,18 +148,20 @@ fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChange<'_>]) -> bool 
         && !steps.iter().any(|step| same(&step.image.from.image, has))
 }
 
-/// Returns the drift like [`of`], from the pins in force as far as they were read.
+/// Returns a service's drift from the group's current pins. Returns `None` if there is no drift, or the pins have not
+/// been read yet.
 pub fn here(world: &World, group: &GroupKey, service: &Service) -> Option<Drift> {
     of(world, group, &in_force(group, world), service)
 }
 
-/// Returns the demanded images of a group's drifted services, and adds the queries for the records that may show more.
+/// Returns the pinned image of each drifted service in a group. Queries for unread records that may reveal more drift
+/// are added to `wants`.
 pub fn in_group(world: &World, group: &GroupKey, wants: &mut BTreeSet<FactQuery>) -> BTreeMap<ServiceId, String> {
     wants.extend(world.history(group).unread_record().map(|entry| FactQuery::Record(entry.ticket.change.clone())));
     let pins = in_force(group, world);
     let mut drifted = BTreeMap::new();
     for service in world.members(group).filter(|service| pins.effective(group, service).is_some()) {
-        // The digest that a pin resolved to is in the record of the change that set it.
+        // The digest that a pin resolved to is in the record of the change that set the pin.
         let history = world.history(group);
         if history.updates_of(&service.id).all(|change| change.state != StepState::Done) {
             wants.extend(unread(history, history.unread_changes()));
@@ -164,11 +171,12 @@ pub fn in_group(world: &World, group: &GroupKey, wants: &mut BTreeSet<FactQuery>
     drifted
 }
 
-/// Returns whether an image is the demanded one: by digest if both have one, else by repository and tag.
+/// True if the image `has` matches the pinned image `due`. Digests are compared if both images have one, and otherwise
+/// repository and tag.
 fn is_right(due: &str, has: &str) -> bool {
     match (digest_of(due), digest_of(has)) {
         (Some(_), Some(_)) => same(due, has),
-        // The same tag may name another image; another finding reports that.
+        // The same tag may point to a different image, but a separate finding reports that.
         _ => bare(due) == bare(has),
     }
 }
@@ -178,7 +186,7 @@ fn bare(image: &str) -> Option<(String, String, Option<String>)> {
     Some((image.host, image.path, image.tag))
 }
 
-/// Returns the likely author of a service's last update, if pinnace did not make it.
+/// Guesses who made a service's last update, assuming that pinnace did not.
 pub(in crate::history) fn likely_author(service: &Service) -> DriftAuthor {
     match service.rollback() {
         Some(RollbackOrigin::Engine) => DriftAuthor::Engine,
@@ -217,11 +225,11 @@ mod tests {
         for (pin, has, due) in [
             ("image = 'r/web:1'", one.as_str(), None),
             ("image = 'r/web:1'", &two, Some(&one)),
-            // The tag moves by its form, so the pin holds back no other build of it.
+            // The tag looks like a moving tag, so the pin allows its other builds.
             ("image = 'r/web:1'", &moved, None),
             (&whole, &moved, Some(&one)),
             ("image = 'r/web:1'\nfloating = true", &moved, None),
-            // The same tag without a digest: another finding reports that.
+            // The same tag without a digest is reported by a separate finding.
             ("image = 'r/web:1'", "r/web:1", None),
             ("image = 'r/web:1'", "r/other:1", Some(&one)),
             (&whole, &one, None),
@@ -229,7 +237,7 @@ mod tests {
             (&whole, &two, Some(&one)),
             ("image = 'manifest'", &two, Some(&one)),
             ("", &two, None),
-            // The pin's change left another image: only the pin's text is left to compare with.
+            // The change deployed a different image than the pin names, so only the pin's text can be compared.
             ("image = 'r/web:9'", &one, Some(&"r/web:9".to_owned())),
         ] {
             let found = drift(pin, &one, has).map(|drift| drift.due);

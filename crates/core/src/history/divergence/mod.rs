@@ -1,4 +1,7 @@
-//! Where a service has something else than an operator decided: it has drifted from its pin, or a rollback was undone.
+//! Detects services that no longer match an operator's decision.
+//!
+//! `drift.rs` finds a service whose image differs from its pin, and `pins_in_force.rs` looks up the current pins.
+//! `returned.rs` finds an image or an edit that was rolled back and then deployed again.
 
 pub mod drift;
 pub(super) mod pins_in_force;

@@ -1,4 +1,4 @@
-//! The pins in force: the pin document of the group's last successful change.
+//! Looks up a group's current pins, which are those of its last successful change.
 
 use crate::change::ChangeState;
 use crate::journal::ChangeEntry;
@@ -6,12 +6,13 @@ use crate::pins::{self, PinDoc};
 use crate::swarm::{GroupKey, Service};
 use crate::world::World;
 
-/// Returns the pin document in force; empty if there is none, or its record was not read yet.
+/// Returns a group's current pins. The document is empty if the group has no pins, or their record has not been read
+/// yet.
 pub fn in_force(group: &GroupKey, world: &World) -> PinDoc {
     world.pins(group).ok().flatten().map(pins::read).unwrap_or_default()
 }
 
-/// Returns the change that gave a service the pin that it has, as far as the records were read.
+/// Returns the change that set a service's current pin. Only changes whose records have been read are searched.
 pub(crate) fn pinned_by<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Option<&'a ChangeEntry> {
     let pin_in = |text: Option<&str>| {
         let doc = text.map(pins::read).unwrap_or_default();

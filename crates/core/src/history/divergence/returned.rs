@@ -1,8 +1,11 @@
-//! A rollback is a decision. What it took out of a service has returned if another tool deploys it again, and needs attention
-//! until a change of pinnace accepts it or brings it on purpose.
+//! Detects images and edits that were rolled back and then deployed again.
 //!
-//! A ticket tells whether its change is a rollback, so only the records of rollbacks are read. Those of later changes are needed
-//! only once something has returned.
+//! A rollback is an operator's decision. If another tool deploys the rolled-back image or edit again, that image or
+//! edit has *returned*. The service then needs attention until a pinnace change accepts what returned, or deploys it on
+//! purpose. Start at [`in_group`].
+//!
+//! A ticket shows whether its change is a rollback, so at first only the records of rollbacks are read. The records of
+//! later changes are needed only once something has returned.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,23 +22,23 @@ use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::world::World;
 
-/// The most parts that a sentence names.
+/// The maximum number of spec parts that one message lists by name.
 const NAMED: usize = 3;
 
 /// Who rolled something back, when and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackDecision {
-    /// The rollback, or the change that was ordered back.
+    /// The id of the rollback, or of the change that an operator ordered to roll back.
     pub change: ChangeId,
-    /// The operator, as the journal describes one.
+    /// The operator who rolled back, in the journal's long form. Empty if unknown.
     pub by: String,
     pub at: Option<Time>,
-    /// The operator's reason; may be empty.
+    /// The reason that the operator gave, or empty if none was given.
     pub why: String,
 }
 
 impl RollbackDecision {
-    /// Describes it in a clause, `ann rolled it back 5m ago: checkout fails`, with the time in the words of `when`.
+    /// Describes the rollback in a clause such as `ann rolled it back 5m ago: checkout fails`. `when` formats the time.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
         let by = Some(operator_name(&self.by)).filter(|by| !by.is_empty()).unwrap_or_else(|| "somebody".to_owned());
         let when = self.at.map(|at| format!(" {}", when(at))).unwrap_or_default();
@@ -44,27 +47,27 @@ impl RollbackDecision {
     }
 }
 
-/// What a service has again although it was rolled back: an image, other parts of a revision, or both.
+/// An image, other spec parts, or both, that were rolled back in a service and then deployed again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Returned {
     pub decision: RollbackDecision,
-    /// The image, if it is back.
+    /// The rolled-back image that the service has again. `None` if only other spec parts returned.
     pub image: Option<String>,
-    /// The names of the other parts that are back, such as `environment.DB_URL`.
+    /// The names of the spec parts that returned besides the image, such as `environment.DB_URL`.
     pub parts: Vec<String>,
-    /// The revision that has those parts.
+    /// The rolled-back revision that contains the returned spec parts. `None` if only the image returned.
     revision: Option<SpecCopy>,
-    /// All of that in a few words.
+    /// A short description of what returned, such as `the change to DB_URL`.
     what: String,
 }
 
 impl Returned {
-    /// Describes it in a sentence, with the time of the rollback in the words of `when`.
+    /// Describes in one sentence what returned and who had rolled it back. `when` formats the time of the rollback.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
         format!("{} is back, although {}", self.what, self.decision.describe(when))
     }
 
-    /// Returns what a plan stores to accept it.
+    /// Builds the entry that a plan stores when an operator accepts the returned image or revision.
     pub(crate) fn acceptance(&self, service: &Service) -> Acceptance {
         Acceptance {
             service: service.id.clone(),
@@ -76,23 +79,25 @@ impl Returned {
     }
 }
 
-/// What has returned to the services of a group, as far as the records were read.
+/// The rolled-back images and edits that a group's services have again, based on the records read so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupReturns {
     pub services: BTreeMap<ServiceId, Returned>,
-    /// The records that are needed to know all.
+    /// Queries for the records that must be read before the result is complete.
     pub wants: BTreeSet<FactQuery>,
 }
 
-/// What a rollback restored in a service, and the owner's next deploy would undo.
+/// The image and spec parts that rollbacks restored in a service. The next deploy of an unfixed stack file would undo
+/// them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Restored {
     pub image: Option<String>,
-    /// The other parts in words, those of each rollback in one text.
+    /// Descriptions of the restored spec parts besides the image, one for each rollback.
     pub parts: Vec<String>,
 }
 
-/// A step that took something out of a service: that of a rollback or a restore, or one that an operator ordered back.
+/// A step that rolled a service back. It belongs to a rollback, to the restore of a release, or to a change that an
+/// operator ordered to roll back.
 #[derive(Clone, Copy)]
 struct RollbackStep<'a> {
     history: &'a GroupHistory,
@@ -100,7 +105,7 @@ struct RollbackStep<'a> {
     step: &'a ImageStep,
 }
 
-/// Returns whether the ticket of a change says that it may have rolled something back.
+/// True if the change's ticket alone shows that the change may have rolled something back.
 fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
     let labels = &entry.ticket.labels;
     match labels.state {
@@ -111,13 +116,13 @@ fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
     }
 }
 
-/// Iterates over the steps that took something out, newest first, as far as their records were read.
+/// Iterates over the steps that rolled a service back, newest first. Changes with unread records are skipped.
 fn rollback_steps(history: &GroupHistory) -> impl Iterator<Item = RollbackStep<'_>> {
     let read = history.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
     read.filter(|(entry, _)| is_told_as_rollback(entry)).flat_map(move |(entry, plan)| {
         let is_rollback = plan.goes_back();
         let took_out = move |placed: &PlacedImageStep<'_>| match entry.step_state(placed.at) {
-            // To call a rollback off says nothing against what it would have restored.
+            // Cancelling a rollback is no decision against the revision that it would have restored.
             StepState::RolledBack => is_ordered_back(entry) && !is_rollback,
             StepState::Done if is_rollback && !is_ordered_back(entry) => {
                 (placed.step.action == StepAction::Rollback || placed.image.rewrite.is_some())
@@ -133,7 +138,8 @@ fn is_ordered_back(entry: &ChangeEntry) -> bool {
     entry.ticket.labels.state == ChangeState::RolledBackByUser
 }
 
-/// Returns whether two references name one build. If one has no digest, a tag that may move proves nothing.
+/// True if two image references point to the same build. If either lacks a digest, equal tags count only if the tag is
+/// not a moving tag.
 fn is_same_build(one: &str, other: &str) -> bool {
     let by_tag = || {
         let (one, other) = (ImageRef::parse(one).ok()?, ImageRef::parse(other).ok()?);
@@ -148,18 +154,19 @@ fn is_same_revision(one: &SpecCopy, other: &SpecCopy) -> bool {
 }
 
 impl<'a> RollbackStep<'a> {
-    /// Returns the image that was taken out and the one that took its place; `None` if the image stayed.
+    /// Returns the rolled-back image and the image that replaced it. Returns `None` if the step kept the image.
     fn images(self) -> Option<(&'a str, &'a str)> {
         let (from, to) = (self.step.from.image.as_str(), self.step.to.image.as_str());
         (!is_same_build(from, to)).then(|| if is_ordered_back(self.entry) { (to, from) } else { (from, to) })
     }
 
-    /// Lists the parts beside the image that it restored.
+    /// Lists the spec parts that the step restored besides the image.
     fn parts(self) -> Vec<PlannedPart> {
         if is_ordered_back(self.entry) { Vec::new() } else { self.step.other_parts() }
     }
 
-    /// Returns the revision that was taken out and the one that took its place; `None` if only the image went back.
+    /// Returns the rolled-back revision and the revision that replaced it. Returns `None` if only the image was rolled
+    /// back.
     fn revisions(self) -> Option<[&'a SpecCopy; 2]> {
         if self.parts().is_empty() { None } else { self.step.revisions() }
     }
@@ -167,7 +174,7 @@ impl<'a> RollbackStep<'a> {
     fn decision(self) -> RollbackDecision {
         let (ticket, labels) = (&self.entry.ticket, &self.entry.ticket.labels);
         let (by, at, why) = if is_ordered_back(self.entry) {
-            // The reason in the ticket is that of the change, and an order has none.
+            // The ticket's reason explains the original change. An order to roll back carries no reason.
             let order = labels.orders().into_iter().rfind(|order| order.order == OperatorCommand::RollBack.label());
             order.map_or((String::new(), ticket.written, String::new()), |order| {
                 (order.by, Some(order.at), String::new())
@@ -178,7 +185,7 @@ impl<'a> RollbackStep<'a> {
         RollbackDecision { change: ticket.change.clone(), by, at, why }
     }
 
-    /// A service that only went along with others has nothing against it.
+    /// False if the service was rolled back only because it had been deployed together with a failing service.
     fn is_against(self, service: &Service) -> bool {
         self.entry.record.as_ref().is_some_and(|record| !record.plan.takes_along(service))
     }
@@ -187,7 +194,8 @@ impl<'a> RollbackStep<'a> {
         self.history.newest_first().take_while(move |entry| entry.ticket.seq > self.entry.ticket.seq)
     }
 
-    /// Returns whether a later change has a step that `brings` it to the service, or is done and `accepts` it.
+    /// True if a later change overrides this rollback: either a step on the service took effect and satisfies `brings`,
+    /// or the change is done and its plan satisfies `accepts`.
     fn is_revoked(self, brings: impl Fn(&ImageStep) -> bool, accepts: impl Fn(&Plan) -> bool) -> bool {
         self.later().any(|entry| {
             let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
@@ -200,7 +208,7 @@ impl<'a> RollbackStep<'a> {
         })
     }
 
-    /// Returns whether an operator wanted the image in the service again. To pin it says so too.
+    /// True if an operator deployed, accepted or pinned the rolled-back image after this rollback.
     fn is_image_wanted(self, service: &Service, image: &str) -> bool {
         let is_it = |other: &str| is_same_build(other, image);
         let accepts = |plan: &Plan| {
@@ -225,7 +233,8 @@ impl<'a> RollbackStep<'a> {
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
 
-    /// Returns what the service has again of what was taken out, unless a later change that was read wanted it.
+    /// Returns what this step rolled back and the service has again. Anything that a later change deployed or accepted
+    /// is left out, provided that its record was read.
     fn returned(self, world: &World, service: &Service) -> Option<Returned> {
         let image = self.images().filter(|(out, restored)| {
             is_same_build(service.image(), out)
@@ -253,7 +262,8 @@ impl<'a> RollbackStep<'a> {
         })
     }
 
-    /// Returns what it restored, as far as the service still has that, or lost it to what has returned.
+    /// Returns what this step restored, provided that the service still has it, or lost it only because the rolled-back
+    /// version returned.
     fn restored(self, world: &World, service: &Service) -> Option<Restored> {
         let returned = self.returned(world, service);
         let image = self.images().map(|(_, restored)| restored).filter(|restored| {
@@ -268,7 +278,8 @@ impl<'a> RollbackStep<'a> {
     }
 }
 
-/// Finds what has returned to the services of a group. The work follows its rollbacks, not its size.
+/// Finds the rolled-back images and edits that a group's services have again. The cost grows with the number of
+/// rollbacks, not with the number of services.
 pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
     let history = world.history(group);
     if history.newest().is_none() || world.member_ids(group).is_empty() {
@@ -279,7 +290,7 @@ pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
     for step in rollback_steps(history) {
         let Some(service) = world.services.get(&step.step.service) else { continue };
         let Some(returned) = step.returned(world, service) else { continue };
-        // Any later change may have accepted it.
+        // Any later change may have accepted what returned, so its record must be read first.
         let wants = unread(history, step.later());
         if wants.is_empty() {
             found.services.entry(service.id.clone()).or_insert(returned);
@@ -293,14 +304,16 @@ fn of_service<'a>(history: &'a GroupHistory, service: &'a Service) -> impl Itera
     rollback_steps(history).filter(|step| step.step.service == service.id)
 }
 
-/// Returns what has returned to one service, like [`in_group`].
+/// Returns the rolled-back image or edit that one service has again. Returns `None` if nothing returned, or the records
+/// of later changes are still unread.
 pub fn of(world: &World, group: &GroupKey, service: &Service) -> Option<Returned> {
     let history = world.history(group);
     let is_known = |step: &RollbackStep<'_>| unread(history, step.later()).is_empty();
     of_service(history, service).find_map(|step| step.returned(world, service).filter(|_| is_known(&step)))
 }
 
-/// Lists the images that were rolled back in a service and not wanted again since, newest first.
+/// Lists the images that were rolled back in a service, newest first. Images that an operator has since deployed,
+/// accepted or pinned are left out.
 pub fn rolled_back_images(world: &World, group: &GroupKey, service: &Service) -> Vec<(ImageRef, RollbackDecision)> {
     let of = |step: RollbackStep<'_>| {
         let (image, _) = step.images().filter(|(image, _)| !step.is_image_wanted(service, image))?;
@@ -316,12 +329,13 @@ fn each_restored<'a>(world: &'a World, group: &GroupKey) -> impl Iterator<Item =
     })
 }
 
-/// Returns whether a group has a rollback that a permanent fix would keep.
+/// True if a rollback restored something in the group that a permanent fix would have to keep.
 pub fn has_restored(world: &World, group: &GroupKey) -> bool {
     each_restored(world, group).next().is_some()
 }
 
-/// Returns what rollbacks restored in the services of a group, by their ids. Of several images, the newest counts.
+/// Returns what rollbacks restored in each service of a group. If several rollbacks restored an image, the newest
+/// rollback counts.
 pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, Restored> {
     let mut all: BTreeMap<ServiceId, Restored> = BTreeMap::new();
     for (service, Restored { image, mut parts }) in each_restored(world, group) {
@@ -333,7 +347,8 @@ pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, R
     all
 }
 
-/// Names the parts that a rollback took out of a service, and that it would have again with a new spec.
+/// Describes the rolled-back spec parts that a service would get again with the given image and spec. Returns `None` if
+/// there are none.
 pub(crate) fn brought_back(
     world: &World,
     group: &GroupKey,
@@ -343,19 +358,19 @@ pub(crate) fn brought_back(
 ) -> Option<String> {
     of_service(world.history(group), service).filter(|step| step.is_against(service)).find_map(|step| {
         let [out, _] = step.revisions().filter(|[_, restored]| world.has_parts(service, restored))?;
-        // The parts went back with a build, which a third one may fix.
+        // The parts were rolled back together with an image, and a third image may fix the problem.
         if !step.step.keeps_image() && !same(image, &step.step.from.image) && !same(image, &step.step.to.image) {
             return None;
         }
 
         let is_whole = PartsHash::of(&spec.template.parts) == out.template
             && out.outer.as_ref().is_none_or(|outer| PartsHash::of(&spec.outer.parts) == *outer);
-        // Beside other edits, only the engine's copy tells whether a part has the same value.
+        // If the spec has other edits too, only Docker's copy of the revision shows whether a part has the same value.
         let copy = revisions(world, service).into_iter().find(|revision| revision.is(&step.step.from.image, out));
         let parts = step.parts();
         let parts = parts.iter().filter(|part| {
             let Some(copy) = copy.as_ref().filter(|_| part.key.is_in_template()) else { return is_whole };
-            // A restore names single limits, where a revision has one part for all.
+            // A restore lists each resource limit separately, while a revision has one part for all limits.
             let is_it = |own: &&SpecPart| own.key.name == part.key.name && part.key.path.starts_with(&own.key.path);
             let [had, gets] = [&copy.template, &spec.template].map(|template| template.parts.iter().find(is_it));
             had == gets

@@ -1,5 +1,5 @@
-//! The timeline of a cluster, a group or a service: the changes of the journal and the events that pinnace saw, in the words
-//! of both the verbs and the screens.
+//! The timeline of a cluster, a group or a service. It merges the journal's changes with the events that pinnace
+//! observed, and describes both for commands and the console.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,31 +18,33 @@ use crate::text::name_list::counted;
 use crate::time::Time;
 use crate::world::World;
 
-/// A change or an event, in the order of time.
+/// One line of a timeline.
 #[derive(Clone, Copy, Debug)]
 pub enum HistoryEntry<'a> {
     Change(&'a ChangeEntry),
-    /// An event that no change explains.
+    /// An event that pinnace did not cause.
     Event(&'a ExternalEvent),
-    /// A time at which nobody watched, so that events may be missing.
+    /// A period in which this machine did not watch the cluster, so events may be missing.
     Gap(&'a UnwatchedTime),
 }
 
-/// Who made a deploy from outside, if nothing points to a certain tool.
+/// The author shown for an external deploy if nothing points to a specific tool.
 const ANOTHER_TOOL: &str = "another tool";
 
-/// Returns the changes and what others changed, newest first: of a group, or a part of it, or else of the whole cluster.
+/// Returns pinnace's changes and the edits of other tools, newest first. `only` limits the list to a group or some of
+/// its services, and `None` means the whole cluster.
 pub fn history_entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<HistoryEntry<'a>> {
     entries(world, only, false)
 }
 
-/// Returns everything that happened, newest first: the timeline, services in trouble, registries that did not answer, and the
-/// times at which nobody watched.
+/// Returns the full timeline, newest first. Besides changes and edits, it includes unhealthy services, unreachable
+/// registries and the periods in which nobody watched.
 pub fn incident_entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<HistoryEntry<'a>> {
     entries(world, only, true)
 }
 
-/// Returns the entries, newest first, that are about the time since then: also trouble that began before and still lasts.
+/// Keeps the entries from `since` onwards, and earlier health problems that are still going on. `entries` must be
+/// sorted newest first.
 pub fn since<'a>(world: &World, mut entries: Vec<HistoryEntry<'a>>, since: Option<Time>) -> Vec<HistoryEntry<'a>> {
     let mut judged = BTreeSet::new();
     entries.retain(|entry| {
@@ -68,7 +70,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
             Some(own) => own == group && is_of(event, world, scope),
             None => group.kind == GroupKind::Nodes && matches!(event.what, ExternalEventKind::Node { .. }),
         });
-        // An update can be seen before the change that made it, as after a lost connection.
+        // An update can be observed before the change that made it, for example after a lost connection.
         is_in_scope && (with_incidents || !event.is_incident()) && !is_explained(world, event, Duration::ZERO)
     };
     let mut events: Vec<HistoryEntry<'_>> = world.events().iter().filter(is_wanted).map(HistoryEntry::Event).collect();
@@ -89,7 +91,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
     all
 }
 
-/// Returns whether a change edited a part of its group; true as well while its record is not read.
+/// True if a change edited something within `scope`, or if its record has not been read.
 fn concerns(entry: &ChangeEntry, scope: &Scope) -> bool {
     let steps = entry.record.as_ref().map(|record| &record.plan.steps);
     steps.is_none_or(|steps| {
@@ -108,12 +110,12 @@ fn is_of(event: &ExternalEvent, world: &World, scope: &Scope) -> bool {
 }
 
 impl<'a> HistoryEntry<'a> {
-    /// Returns the change; `None` for an event.
     pub fn change(&self) -> Option<&'a ChangeEntry> {
         if let Self::Change(entry) = self { Some(entry) } else { None }
     }
 
-    /// Returns the time: by the leader's clock, or that of the change's owner if it is unknown; the beginning of a gap.
+    /// Returns when the entry began. A change is dated by the leader's clock, or by its owner's clock if the leader's
+    /// time is unknown.
     pub fn at(&self) -> Option<Time> {
         match self {
             Self::Change(entry) => entry.ticket.created.or(entry.ticket.labels.at),
@@ -122,12 +124,12 @@ impl<'a> HistoryEntry<'a> {
         }
     }
 
-    /// Returns the last moment that the entry is about.
+    /// Returns the end of an unwatched period. For other entries, returns the time of the entry.
     pub fn until(&self) -> Option<Time> {
         if let Self::Gap(gap) = self { Some(gap.until) } else { self.at() }
     }
 
-    /// Returns the outcome in one word.
+    /// Returns the word for the outcome column, such as `done`, `deployed` or `drained`.
     pub fn outcome(&self) -> &'a str {
         match self {
             Self::Change(entry) => entry.outcome(),
@@ -143,7 +145,8 @@ impl<'a> HistoryEntry<'a> {
         }
     }
 
-    /// Returns the name of the group, without its kind; of a node its host name.
+    /// Returns the group's name without its kind, such as `shop`. For an event about a node or a registry, returns the
+    /// host name.
     pub fn group_name(&self) -> String {
         let name = match self {
             Self::Change(entry) => {
@@ -159,7 +162,7 @@ impl<'a> HistoryEntry<'a> {
         clean(&name)
     }
 
-    /// Returns the operator or the tool that did it; empty for a node, where that is never known.
+    /// Returns the operator or tool responsible for the entry. Empty for node events, whose author is never known.
     pub fn by(&self) -> String {
         clean(match self {
             Self::Change(entry) => &entry.ticket.labels.by,
@@ -171,13 +174,14 @@ impl<'a> HistoryEntry<'a> {
         })
     }
 
-    /// Returns the same for JSON, where scripts know the unnamed tool by this value.
+    /// Returns the entry's author for JSON output, where scripts expect `another client` for an unknown tool.
     pub(crate) fn by_in_json(&self) -> String {
         let by = self.by();
         if by == ANOTHER_TOOL { "another client".to_owned() } else { by }
     }
 
-    /// Describes each edit that another tool made beside the image, with the names of all variables and labels.
+    /// Describes each edit that another tool made besides the image, listing all names of environment variables and
+    /// labels.
     pub fn edits(&self) -> Vec<String> {
         let Self::Event(event) = self else { return Vec::new() };
         let (ExternalEventKind::Deployed { edits, .. } | ExternalEventKind::Service { edits, .. }) = &event.what else {
@@ -186,7 +190,8 @@ impl<'a> HistoryEntry<'a> {
         edits.iter().map(|edit| clean(&describe_edit(edit, usize::MAX))).collect()
     }
 
-    /// Describes the entry in one line; `offset` is that of the clock, in seconds east of UTC.
+    /// Describes the entry in one line, including the end time of an unwatched period. `offset` is the time zone in
+    /// seconds east of UTC.
     pub fn describe_at(&self, offset: i32) -> String {
         let Self::Gap(gap) = self else { return self.describe() };
         let (date, clock) = (gap.until.date(offset), gap.until.clock(offset));
@@ -195,7 +200,8 @@ impl<'a> HistoryEntry<'a> {
         format!("until {date}{} {}", &clock[..5], self.describe())
     }
 
-    /// Describes the entry beside the name of its group, which is left out if the member has the same name.
+    /// Describes the entry for a row that already shows the group's name. The member's name is omitted if it equals the
+    /// group's.
     pub fn describe_beside_group(&self, offset: i32) -> String {
         if let Self::Gap(_) = self { self.describe_at(offset) } else { self.describe_beside(Some(&self.group_name())) }
     }
@@ -205,7 +211,7 @@ impl<'a> HistoryEntry<'a> {
         self.describe_beside(None)
     }
 
-    /// Like [`Self::describe`], for a place that does not name the group: a service has its full name.
+    /// Describes the entry in one line with full service names, for places that do not show the group.
     pub fn describe_in_full(&self) -> String {
         match self {
             Self::Event(event) => match event.service() {
@@ -225,7 +231,7 @@ impl<'a> HistoryEntry<'a> {
         self.describe_with(|member| if Some(member) == group { String::new() } else { format!("{member}: ") })
     }
 
-    /// `of` gives the words that lead in what is said of a member.
+    /// Describes the entry in one line. `of` turns a member's name into a prefix such as `web: `.
     fn describe_with(&self, of: impl Fn(&str) -> String) -> String {
         let or_earlier = matches!(self, Self::Event(event) if event.may_be_earlier());
         let earlier = if or_earlier { " (possibly earlier)" } else { "" };
@@ -278,7 +284,7 @@ impl<'a> HistoryEntry<'a> {
     }
 }
 
-/// Describes in one line what a change did. `of` gives the words that lead in what is said of a member.
+/// Describes in one line what a change did. `of` turns a member's name into a prefix such as `web: `.
 fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
     if entry.ticket.is_foreign() {
         return "a change made by a newer pinnace version".to_owned();

@@ -1,6 +1,8 @@
-//! The timeline with one entry for each cause: a node's failure with the trouble that followed it, or one deploy of a stack.
+//! Groups timeline entries into episodes, such as a node failure with the service problems that followed, or one deploy
+//! of a stack.
 //!
-//! The engine names no causes. What belongs together is told by kind and time, so an episode says what followed, and not why.
+//! Docker reports no causes. Entries are grouped by kind and time alone, so an episode shows what followed an event,
+//! but does not prove why.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,12 +14,12 @@ use crate::swarm::{GroupKey, GroupKind, HealthState, ServiceId};
 use crate::text::name_list::counted;
 use crate::time::Time;
 
-/// How long before a node was found down its tasks may have been missed.
+/// How long before a node is found to be down its services may already be missing tasks.
 const MOMENT: Duration = Duration::from_secs(60);
-/// How long after the loss of a node a lack of tasks counts as its effect.
+/// How long after the loss of a node missing tasks are still attributed to that loss.
 const AFTERMATH: Duration = Duration::from_secs(180);
 
-/// An entry of the timeline with those that belong to it, newest first.
+/// A timeline entry together with the related entries that are folded into it, newest first.
 #[derive(Clone, Debug)]
 pub struct Episode<'a> {
     pub entry: HistoryEntry<'a>,
@@ -25,7 +27,8 @@ pub struct Episode<'a> {
 }
 
 impl Episode<'_> {
-    /// Sums up its parts, to follow the description of its entry; empty if it has none.
+    /// Summarizes the related entries in a suffix for the main entry's description, such as
+    /// `; 3 services lost tasks, all recovered`. Empty if there are none.
     pub fn summary(&self) -> String {
         let (mut is_well_now, mut deployed, mut is_back) = (BTreeMap::new(), BTreeSet::new(), false);
         for part in self.parts.iter().rev() {
@@ -49,7 +52,7 @@ impl Episode<'_> {
     }
 }
 
-/// Gathers entries, newest first, into episodes. Each stands at the place of its cause.
+/// Groups entries, given newest first, into episodes. Each episode takes the position of the entry that caused it.
 pub fn episodes<'a>(entries: &[HistoryEntry<'a>]) -> Vec<Episode<'a>> {
     let losses = entries.iter().enumerate().filter(|(_, entry)| takes_a_node(entry));
     let mut causes =
@@ -79,21 +82,21 @@ fn takes_a_node(entry: &HistoryEntry<'_>) -> bool {
     }
 }
 
-/// The causes that later events may belong to, each by its place among the entries.
+/// The entries that later events may be attributed to. Each `usize` is an index into the list of entries.
 #[derive(Default)]
 struct Causes<'a> {
-    /// The losses of nodes, by time.
+    /// The entries in which a node went down or was drained, by time.
     losses: BTreeMap<Time, usize>,
-    /// The nodes that are down, by id.
+    /// For each node id that is still down, the entry in which the node went down.
     down: BTreeMap<&'a str, usize>,
-    /// The services whose trouble followed a loss.
+    /// For each unhealthy service, the node loss that its problem is attributed to.
     troubled: BTreeMap<&'a ServiceId, usize>,
-    /// The newest deploy of each stack, with its services.
+    /// For each stack, the first entry of its newest deploy, the time of that entry, and the services updated so far.
     deploys: BTreeMap<&'a GroupKey, (usize, Time, BTreeSet<&'a ServiceId>)>,
 }
 
 impl<'a> Causes<'a> {
-    /// Returns the cause of the next event in time; `at` is its own place.
+    /// Returns the index of the entry that caused `event`, whose own index is `at`. Events must be passed oldest first.
     fn of(&mut self, at: usize, event: &'a ExternalEvent) -> Option<usize> {
         match &event.what {
             ExternalEventKind::Node { id, condition, .. } if condition == "down" => {
@@ -112,7 +115,7 @@ impl<'a> Causes<'a> {
                 self.troubled.insert(service_id, cause);
                 Some(cause)
             }
-            // What was only found at the same time may have happened at any.
+            // Edits that were merely discovered together may have happened at different times.
             ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } if !event.is_seen_time => {
                 let service = event.service().filter(|service| service.group.kind == GroupKind::Stack)?;
                 if let Some((cause, began, services)) = self.deploys.get_mut(service.group)
@@ -128,7 +131,8 @@ impl<'a> Causes<'a> {
         }
     }
 
-    /// Returns the loss of a node that explains this state at this time. A service that crashes has a cause of its own.
+    /// Returns the index of a node loss that explains a service's health state at the time `at`. Only missing tasks are
+    /// attributed to a node, not crashes.
     fn loss_near(&self, at: Time, state: &str) -> Option<usize> {
         let lacks = [HealthState::NodeDown, HealthState::Degraded, HealthState::Pending];
         let before = self.losses.range(..=at).next_back().filter(|(lost, _)| at.since(**lost) <= AFTERMATH);

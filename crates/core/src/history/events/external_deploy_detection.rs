@@ -1,4 +1,4 @@
-//! External deploys: finds the stable services of a group that run an image which is not recorded yet.
+//! Finds stable services whose image is not on record yet, so that deploys by other tools can be recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
 
-/// Creates an observation of a service as it runs now.
+/// Captures a service's current image and spec hashes as an external deploy. The record id is left empty.
 pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> ExternalDeploy {
     ExternalDeploy {
         record: ChangeId::default(),
@@ -23,7 +23,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
         service: service.name.clone(),
         member: member_of(service),
         node: world.hosts(service).join(","),
-        // The update policy is not part of what runs.
+        // The update policy does not affect what the tasks run.
         editable_fields: EditableFields { update: None, ..service.editable_fields.clone() },
         digest: digest_of(service.image()),
         rest: service.rest.clone(),
@@ -34,7 +34,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
     }
 }
 
-/// Creates the record with the observations that one run made in a group.
+/// Builds the journal record for the external deploys that one check found in a group.
 pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[ExternalDeploy]) -> ChangeRecord {
     let first = sightings.first();
     let plan = Plan {
@@ -48,14 +48,15 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
-/// Returns the queries that show whether a service is a job whose failures have pushed out its completed tasks.
+/// Returns the queries that show whether a service is a one-off service whose failed tasks have pushed its completed
+/// tasks out of the task history.
 pub fn workload_queries(world: &World, service: &Service) -> BTreeSet<FactQuery> {
     let may_be = Workload::of_spec(service).is_none() && world.tasks(&service.id).iter().any(Task::failed);
     if may_be { queries(world, &GroupKey::of(service)) } else { BTreeSet::new() }
 }
 
-/// Returns observations of the group's stable services whose revision is not the last one on record, and the names
-/// of the services with an unrecorded image that are not stable.
+/// Finds the group's services whose current revision is not the last one on record. Returns external deploys for the
+/// services that have worked for `settled`, and the names of the rest.
 pub fn fresh(
     world: &World,
     group: &GroupKey,
@@ -78,8 +79,8 @@ pub fn fresh(
     (sightings, others.into_iter().map(|service| service.name.clone()).collect())
 }
 
-/// Returns the next queries that are needed before [`fresh`] knows everything on record about a group; empty
-/// when none is open. Records are queried one at a time, newest first.
+/// Returns the next query that must be answered before [`fresh`] knows everything on record about a group, or an empty
+/// set. Records are queried one at a time, newest first.
 pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     let history = world.history(group);
     if !history.knows_sightings() {
@@ -101,8 +102,8 @@ pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     BTreeSet::new()
 }
 
-/// Maps each service id to the last image on record: that of the newest change that applied or
-/// restored it, or of a newer observation.
+/// Maps each service to its last image on record. The image comes from the newest change that applied or restored it,
+/// or from a newer external deploy.
 fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
     let mut known: BTreeMap<&ServiceId, (Option<Time>, &str)> = BTreeMap::new();
     for entry in history.newest_first() {

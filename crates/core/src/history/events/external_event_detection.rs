@@ -1,5 +1,7 @@
-//! The detection of events that no change of pinnace explains, from the state of the swarm alone: whoever looks sees them,
-//! also if nobody was watching when they happened.
+//! Detects events that pinnace did not cause. The events are derived from the state of the swarm, so they are found
+//! even if nobody was watching when they happened.
+//!
+//! Start at `search_events`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,27 +22,28 @@ use crate::time::Time;
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{FormerService, NodeEdit, Removal, World};
 
-/// The result of a look at the swarm for what happened without pinnace.
+/// The result of one search for events that pinnace did not cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EventSearch {
-    /// The events that are not known yet, the oldest first.
+    /// The newly found events, oldest first.
     pub events: Vec<ExternalEvent>,
-    /// The queries for the records that say who made an update, and for the tasks that show what it changed.
+    /// Queries for the records that show who made an update, and for the tasks that show what the update changed.
     pub queries: BTreeSet<FactQuery>,
 }
 
-/// Returns what the swarm shows to have happened without pinnace, and `known` does not have yet; nothing before the journal
-/// was read.
+/// Returns the events that pinnace did not cause and that are not in `known` yet. Empty until the journal has been
+/// read.
 pub fn external_events(world: &World, known: &[ExternalEvent], now: Time) -> Vec<ExternalEvent> {
     search_events(world, known, now).events
 }
 
-/// Returns the queries that have to be answered before [`external_events`] finds all.
+/// Returns the queries that must be answered before [`external_events`] can find every event.
 pub fn external_event_queries(world: &World, now: Time) -> BTreeSet<FactQuery> {
     search_events(world, world.events(), now).queries
 }
 
-/// Looks for events like [`external_events`], and for the records that are still missing, in one pass over the services.
+/// Finds the external events that are not in `known`, and the queries that are still open, in one pass over the
+/// services.
 pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -> EventSearch {
     if !world.knows_journal() {
         return EventSearch::default();
@@ -77,17 +80,18 @@ fn of_node(node: &Node, now: Time) -> Option<ExternalEvent> {
         (NodeState::Ready, Availability::Drain) => "drained",
         (NodeState::Ready, Availability::Pause) => "paused",
         (NodeState::Ready, Availability::Active) => "active",
-        // A node that is disconnected for a moment is no news.
+        // A brief disconnection is not worth an event.
         _ => return None,
     };
     let (id, name, condition) = (node.id.clone(), node.hostname.clone(), condition.to_owned());
     let what = ExternalEventKind::Node { id, name, condition, revision: None };
-    // A setting is at least as old as the last write of the node: one that was drained for days is no news of now.
+    // The availability was set no later than the node's last write. A node that was drained days ago must not appear as
+    // a new event.
     let written = node.written.filter(|written| node.state != NodeState::Down && *written < now);
     Some(ExternalEvent { at: written.unwrap_or(now), engine_at: None, is_seen_time: true, by: String::new(), what })
 }
 
-/// Returns an update by another tool that is not known yet.
+/// Returns an event for `update` if another tool made the update and it is not known yet.
 fn of_update(
     world: &World,
     known: &KnownEvents<'_>,
@@ -99,8 +103,8 @@ fn of_update(
     (!is_ours).then(|| update.event(service))
 }
 
-/// Returns the creation of a service since this machine watched the swarm first, if it is not known yet: each service was
-/// created at some time.
+/// Returns an event for the creation of a service, unless it is known or pinnace created the service. Only creations
+/// after this machine first watched the swarm count, because otherwise every service would get an event.
 fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Option<ExternalEvent> {
     let first = world.unwatched().first().filter(|gap| gap.from.is_none())?.until;
     let at = service.created.filter(|created| *created > first)?;
@@ -110,7 +114,8 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Opt
         return None;
     }
     let engine_at = Some(service.clock_offset.to_swarm(at));
-    // Names are unique: the removal of an earlier service came first, and was only seen a moment later.
+    // Service names are unique, so an earlier service of this name was removed first, even if the removal was seen a
+    // moment later.
     let removal =
         known.removal_before(service).filter(|removal| *removal >= at && removal.since(at) <= WRITE_TOLERANCE);
     let at = removal.map_or(at, |removal| Time(removal.0 + 1));
@@ -119,14 +124,15 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Opt
     Some(existence(service, ServiceAction::Created, image, when))
 }
 
-/// Returns the image that a service was created with; `None` if it was updated before it was read first.
+/// Returns the image that a service was created with. Returns `None` if the service had been updated before pinnace
+/// first read it.
 fn first_image<'a>(world: &'a World, service: &'a Service) -> Option<&'a str> {
     let former = world.former_services().iter().map(|former| &former.service).filter(|former| former.id == service.id);
-    // The first update leaves a previous spec, or else the status of the engine's rollback.
+    // After its first update, a service has a previous spec, or else the status of Docker's rollback.
     former.chain([service]).find(|reading| reading.previous.is_none() && reading.update.is_none()).map(Service::image)
 }
 
-/// Returns what happened to a service before it was edited again, or removed.
+/// Returns the new events shown by an earlier state of a service, which has since been edited again or removed.
 fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> Vec<ExternalEvent> {
     let service = &former.service;
     let group = GroupKey::of(service);
@@ -145,14 +151,16 @@ fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> 
     of_creation(world, known, service).into_iter().chain(update).chain(removal).collect()
 }
 
-/// Returns when the next service of the same name was created: names are unique, so that the removal came before.
+/// Returns when the next service of the same name was created. Names are unique, so `service` was removed before that
+/// time.
 fn next_created(world: &World, service: &Service) -> Option<Time> {
     let all = world.services.values().chain(world.former_services().iter().map(|former| &former.service));
     let others = all.filter(|other| other.name == service.name && other.id != service.id);
     others.filter_map(|other| other.created).filter(|created| Some(*created) > service.created).min()
 }
 
-/// Returns the event that a service was created or removed, with its image then; the text is empty if that is not known.
+/// Builds the event for the creation or removal of a service. `image` is the service's image at that time, or empty if
+/// unknown.
 fn existence(service: &Service, action: ServiceAction, image: &str, when: EventTime) -> ExternalEvent {
     let what = ExternalEventKind::Service {
         group: GroupKey::of(service),
@@ -168,12 +176,13 @@ fn existence(service: &Service, action: ServiceAction, image: &str, when: EventT
     ExternalEvent { at, engine_at, is_seen_time, by: String::new(), what }
 }
 
-/// Returns whether a change explains an event. An event may be `early` by so much before the change began.
+/// True if a pinnace change caused the event. A service update may precede the start of the change by up to `early`.
 pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration) -> bool {
     if let Some(update) = ServiceUpdate::of(event) {
         return update.is_explained(world, early);
     }
-    // The condition of a node is explained if the newest change that began before left it so, or was under way.
+    // A node's condition is explained if the newest earlier change left the node in that condition, or was still
+    // running.
     let ExternalEventKind::Node { id, condition, .. } = &event.what else { return false };
     let (path, value_then) = match condition.as_str() {
         "drained" => (AVAILABILITY, "drain"),
@@ -208,7 +217,7 @@ pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration
     false
 }
 
-/// Returns whether a change of a node's labels was under way at this time.
+/// True if a change was editing the node's labels at the time `at`.
 fn was_being_labelled(world: &World, node: &NodeId, at: Time) -> bool {
     world.history(&GroupKey::nodes()).newest_first().any(|entry| {
         let ticket = &entry.ticket;
@@ -220,7 +229,8 @@ fn was_being_labelled(world: &World, node: &NodeId, at: Time) -> bool {
     })
 }
 
-/// Returns whether a node was last found down before this time: then it came back, whatever a change had made of it.
+/// True if the node's last event before `at` shows it as down. An `active` event then means that the node came back,
+/// not that a change activated it.
 fn was_down_before(world: &World, node: &NodeId, at: Time) -> bool {
     let condition = |event: &ExternalEvent| match &event.what {
         ExternalEventKind::Node { id, condition, .. } if id == node && event.at < at => Some(condition == "down"),
@@ -229,7 +239,7 @@ fn was_down_before(world: &World, node: &NodeId, at: Time) -> bool {
     world.events().iter().rev().find_map(condition).unwrap_or(false)
 }
 
-/// Returns the edits of a node's availability or role by a change, each with the state of its step.
+/// Returns a change's edits to the node field at `path` (availability or role), each with the state of its step.
 pub(super) fn node_edits<'a>(
     entry: &ChangeEntry,
     record: &'a ChangeRecord,
@@ -244,10 +254,11 @@ pub(super) fn node_edits<'a>(
     edits.collect()
 }
 
-/// Returns the value that these edits left; `None` if none of them was made.
+/// Returns the value that a field has after these edits. Returns `None` if none of the edits was made.
 pub(super) fn value_left<'a>(edits: &[(StepState, &'a SpecEdit)]) -> Option<&'a Option<Value>> {
     let carrying = |state: &StepState| matches!(state, StepState::Updating | StepState::Done | StepState::Failed);
-    // What stays of several edits of a node is the last one that was not rolled back, or else the value before the first.
+    // The last edit that was not rolled back decides. If there is none, the field has the value from before the first
+    // edit.
     let last = edits.iter().rev().find(|(state, _)| carrying(state)).map(|(_, edit)| &edit.after);
     let first = edits.iter().find(|(state, _)| *state != StepState::Untouched).map(|(_, edit)| &edit.before);
     last.or(first)
@@ -267,7 +278,7 @@ mod tests {
         Time(sample::NOW.0 - seconds * 1000)
     }
 
-    /// A service that went from one image to another this long ago.
+    /// Returns a service that was updated from one image to another `seconds` ago.
     fn updated(from: &str, to: &str, seconds: i64, state: UpdateState) -> Service {
         Service {
             previous: Some(sample::editable_fields(from)),
@@ -306,7 +317,7 @@ mod tests {
 
     #[test]
     fn an_event_that_is_older_than_the_newest_known_is_told_once() {
-        // The engine was restored from a copy: its last deploy is older than what this machine saw since.
+        // The swarm was restored from a backup, so its last deploy is older than events that this machine has seen.
         let mut known =
             external_events(&world(updated("r/web:1", "r/web:2", 5, UpdateState::Completed)), &[], sample::NOW);
         let restored = world(updated("r/web:0", "r/web:1", 5000, UpdateState::Completed));
@@ -337,7 +348,7 @@ mod tests {
         let (late, right) = told(&mut world);
         assert_eq!(right, ["web: 2 (was 1)"]);
         assert_eq!(told(&mut world).0, [], "once is enough");
-        // The log keeps both.
+        // The log keeps both events.
         logged.extend(late);
         let mut next = World::default();
         next.apply(Observation::Events(logged), sample::NOW);
@@ -360,7 +371,7 @@ mod tests {
     fn a_node_that_was_drained_long_ago_is_no_news_of_now() {
         for (state, availability, at) in [
             (NodeState::Ready, Availability::Drain, ago(7200)),
-            // Whether the managers write a node that they lose is not sure.
+            // It is not certain that the managers update a node's timestamp when they lose the node.
             (NodeState::Down, Availability::Active, sample::NOW),
         ] {
             let mut world = world(updated("r/web:1", "r/web:1", 500, UpdateState::Completed));
@@ -400,7 +411,7 @@ mod tests {
         }
     }
 
-    /// A change of the service's group that was open for ten seconds, this long ago.
+    /// Returns the ticket of a change in the service's group that ran for ten seconds, `seconds` ago.
     fn change(service: &Service, seq: u64, seconds: i64) -> ChangeTicket {
         let name = ticket_name(&GroupKey::of(service), seq);
         let labels = [("pinnace.change", "c"), ("pinnace.state", "done"), ("pinnace.units", "d")];
@@ -411,7 +422,7 @@ mod tests {
 
     #[test]
     fn an_election_is_no_deploy() {
-        // The engine gives a job no status, and each election writes it again.
+        // Docker gives a job no update status, and each leader election rewrites the job.
         let job = |written| Service {
             update: None,
             updated: Some(ago(written)),
@@ -447,7 +458,7 @@ mod tests {
         world.apply(Observation::Tickets(vec![change(&service, 1, 505)]), sample::NOW);
         let late = crate::history::history_entries(&world, None);
         assert!(late.len() == 1 && late[0].change().is_some(), "{late:?}");
-        // Number 2 was open between these two.
+        // Change 2 ran between these two changes.
         let around = vec![change(&service, 1, 900), change(&service, 3, 100)];
         world.apply(Observation::Tickets(around), sample::NOW);
         assert_eq!(external_events(&world, &[], sample::NOW), []);
@@ -563,7 +574,8 @@ mod tests {
         SpecDifference { before: Some(before), after: Some(after), ..SpecDifference::of(REPLICAS) }
     }
 
-    /// A service after an update that left its image, with the version index and the seconds since the engine's last write.
+    /// Returns a service after an update that kept its image. `index` is its version index, and `seconds` the age of
+    /// its last write.
     fn edited(differs: &[SpecDifference], index: u64, seconds: i64) -> Service {
         let scaled = differs.iter().find_map(|part| part.after);
         Service {
@@ -591,7 +603,7 @@ mod tests {
         listed(service, 100)
     }
 
-    /// A swarm whose services were listed so many seconds ago.
+    /// Returns a world whose services were listed `seconds` ago.
     fn listed(service: Service, seconds: i64) -> World {
         let mut world = World::default();
         world.apply(Observation::Services(vec![service]), ago(seconds));
@@ -599,7 +611,7 @@ mod tests {
         world
     }
 
-    /// Takes in what is new, and returns the whole timeline, the oldest first, each with the seconds since then.
+    /// Adds the new events to the world and returns the whole timeline, oldest first, with each entry's age in seconds.
     fn look(world: &mut World) -> Vec<(i64, String)> {
         let fresh = external_events(world, world.events(), sample::NOW);
         world.apply(Observation::Events(fresh), sample::NOW);
@@ -660,7 +672,7 @@ mod tests {
             world.apply(Observation::Services(vec![edited(&[edit], index, seconds)]), ago(seconds.min(2)));
             assert_eq!(look(&mut world), all);
         }
-        // A console that starts now finds the last one in the log.
+        // A newly started console finds the last edit in the log.
         let mut next = self::world(edited(&[SpecDifference::of("/Labels")], 21, 1));
         next.apply(Observation::Events(world.events().to_vec()), sample::NOW);
         assert_eq!(look(&mut next), all);
@@ -704,7 +716,7 @@ mod tests {
                 vec![(50, "removed web: last image was r/web:1")],
             ),
             (service(), vec![list(vec![])], 50, vec![(50, "removed web: last image was r/web:1 (possibly earlier)")]),
-            // Stopped for an hour, the console reads an old event.
+            // After being suspended for an hour, the console reads an old event.
             (
                 service(),
                 vec![Observation::GoneServices(vec!["web-id".into()])],
@@ -713,7 +725,7 @@ mod tests {
             ),
             (service(), vec![unreadable, list(vec![])], 50, vec![]),
             (service(), vec![list(vec![]), list(vec![service()])], 50, vec![]),
-            // The list may have been made before the service.
+            // The list may have been made before the service was created.
             (young, vec![list(vec![])], 50, vec![]),
         ] {
             let mut world = journaled(first);
@@ -768,7 +780,8 @@ mod tests {
         }
     }
 
-    /// Adds a change that set the replicas from 3 to 0 and was open from 100 s to 90 s ago, with its record if it was read.
+    /// Adds a change that scaled from 3 to 0 replicas and ran from 100 s to 90 s ago. Its record is added if `is_read`
+    /// is set.
     fn with_change(world: &mut World, service: &Service, is_read: bool) {
         let group = GroupKey::of(service);
         let labels = [("pinnace.v", "1"), ("pinnace.change", "c1"), ("pinnace.state", "done"), ("pinnace.units", "d")];
@@ -795,7 +808,7 @@ mod tests {
         let labels = |seconds| edited(&[SpecDifference::of("/Labels")], 10, seconds);
         for (service, is_read, is_event) in [
             (scaled(3, 0, 95), true, false),
-            // The change is done: it restored nothing.
+            // The change is done, so it did not restore anything.
             (scaled(0, 3, 95), true, true),
             (scaled(0, 5, 95), true, true),
             (labels(95), true, true),
@@ -850,7 +863,7 @@ mod tests {
                 all.push((seconds, line));
                 assert_eq!(look(&mut world), said(&all));
             }
-            // Another console finds them in the log, also in that of an older version.
+            // Another console finds the events in the log, even if an older version wrote the log.
             for is_old in [false, true] {
                 let mut events = world.events().to_vec();
                 for event in &mut events {
@@ -892,7 +905,7 @@ mod tests {
             let first = UnwatchedTime { from: None, until: ago(6000) };
             world.apply(Observation::Unwatched(vec![first]), sample::NOW);
             look(&mut world);
-            // The removal is seen later than the leader dates the creation that followed it.
+            // The removal is seen after the time that the leader gives for the creation that followed it.
             world.apply(Observation::GoneServices(vec!["web-id".into()]), Time(ago(50).0 + 300));
             if looks_between {
                 look(&mut world);

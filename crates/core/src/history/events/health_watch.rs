@@ -1,4 +1,4 @@
-//! The health of services over time: what lasts is worth an event, what passes is not.
+//! Turns changes in the health of services into events. Only a state that lasts produces an event.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,32 +10,32 @@ use crate::timeline::limits::SETTLED;
 use crate::timeline::{Health, Onset};
 use crate::world::World;
 
-/// The time between two looks after which the watch begins again: what is found then may have begun in between. A console at
-/// rest looks once a minute.
+/// If two checks are this far apart, the watch starts over, because a problem found afterwards may have begun in
+/// between. An idle console checks once a minute.
 const GAP: Duration = Duration::from_secs(150);
 
-/// The services as they were seen last, by id.
+/// Remembers each service's health between checks, to detect when a problem begins or ends.
 #[derive(Clone, Debug, Default)]
 pub struct HealthWatch {
     seen: BTreeMap<ServiceId, ObservedHealth>,
-    /// The first and the last look without a gap between.
+    /// The times of the first and the latest check since the watch last started over.
     looked: Option<(Time, Time)>,
 }
 
-/// Whether a service is in trouble or well.
 #[derive(Clone, Copy, Debug)]
 struct ObservedHealth {
     is_trouble: bool,
     since: Time,
-    /// Set if its trouble began before it was seen first.
+    /// True if the service's problem began well before the first check.
     began_earlier: bool,
-    /// Set once it has lasted and was compared with the known events: it is looked at every second.
+    /// True once the state has lasted and was compared with the known events. This avoids repeating the comparison
+    /// every second.
     is_compared: bool,
 }
 
 impl HealthWatch {
-    /// Takes in the present state of the swarm, and returns the trouble that began or ended and that `known_events`
-    /// does not have yet.
+    /// Checks the health of all services. Returns an event for each problem that began or ended and is not in
+    /// `known_events` yet.
     pub fn look(&mut self, world: &World, known_events: &[ExternalEvent], now: Time) -> Vec<ExternalEvent> {
         let mut before = std::mem::take(&mut self.seen);
         let began = self.looked.filter(|(_, last)| now.since(*last) < GAP).map_or(now, |(first, _)| first);
@@ -44,7 +44,7 @@ impl HealthWatch {
         let (mut lasting, mut missed) = (Vec::new(), Vec::new());
         for service in world.groups().flat_map(|(group, _)| world.members(group)) {
             let Some(health) = world.health(&service.id) else { continue };
-            // A service that is being updated, or not known, is neither in trouble nor well.
+            // A service that is being updated, or whose state is unknown, counts as neither healthy nor unhealthy.
             if let HealthState::Held | HealthState::Updating | HealthState::Starting | HealthState::Unknown =
                 health.state
             {
@@ -56,7 +56,7 @@ impl HealthWatch {
                 let began_earlier = is_first && began_earlier(health, now);
                 (service.id.clone(), ObservedHealth { is_trouble, since: now, began_earlier, is_compared: false })
             });
-            // What was logged earlier must be known, or it would be logged again.
+            // The logged events must be read first, or an old problem would be logged again.
             let lasts = now.since(seen.since) >= SETTLED || (seen.began_earlier && world.knows_events());
             if !seen.is_compared && lasts {
                 seen.is_compared = true;
@@ -77,19 +77,21 @@ impl HealthWatch {
         fresh
     }
 
-    /// Corrects the time of an event to that at which it began, as far as the engine shows it, and marks it if it may have begun
-    /// earlier: what a console finds at its start did not begin then.
+    /// Backdates a health event to when the state began, as far as the tasks show that, and marks the event if the
+    /// state may be older still. A problem that a console finds at startup did not begin at startup.
     fn date(&self, event: &mut ExternalEvent, world: &World, known: &[ExternalEvent], now: Time) {
         let ExternalEventKind::Health { service_id, or_earlier, .. } = &mut event.what else { return };
         let Some((seen, service)) = self.seen.get(service_id).zip(world.services.get(service_id)) else { return };
         let last = newest_of(known, service_id).map(|event| event.at);
-        // The first lists arrive one after another.
+        // The first lists arrive one after another, so anything seen shortly after the start counts as found at
+        // startup.
         let began = self.looked.map_or(now, |(first, _)| first);
         let is_found = seen.since.since(began) < SETTLED;
         let shown = if seen.is_trouble {
             world.timeline(service).onset()
         } else if is_found {
-            // The newest start of a task: later ones may have replaced those that ended the trouble.
+            // Use the newest task start. The tasks that ended the problem may have been replaced since, so it may have
+            // ended earlier.
             world.health(service_id).and_then(|health| health.since).map(|at| Onset { at, or_earlier: true })
         } else {
             None
@@ -102,21 +104,20 @@ impl HealthWatch {
     }
 }
 
-/// Returns whether a service that is seen for the first time has been in trouble for a while: its tasks tell.
+/// True if the tasks of a newly seen service show that it has been unhealthy for a while.
 fn began_earlier(health: &Health, now: Time) -> bool {
     let is_old = |at: Time| now.since(at) >= SETTLED;
     let crashed = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1 && crashes.within >= SETTLED);
     health.state.is_trouble() && (crashed || health.error.as_ref().and_then(|error| error.at).is_some_and(is_old))
 }
 
-/// Returns the newest event about the health of a service, by its id.
 fn newest_of<'a>(known: &'a [ExternalEvent], service: &ServiceId) -> Option<&'a ExternalEvent> {
     let is_same = |what: &ExternalEventKind| matches!(what, ExternalEventKind::Health { service_id, .. } if service_id == service);
     known.iter().rev().find(|event| is_same(&event.what))
 }
 
-/// Returns the beginning and the end of trouble that was over before anybody looked: the tasks of a service that is well again
-/// still show it.
+/// Returns events for the start and the end of a problem that was over before anybody checked. The tasks of the
+/// recovered service still show such a problem.
 fn missed_trouble(service: &Service, health: &Health, known: &[ExternalEvent]) -> Option<[ExternalEvent; 2]> {
     let (failed, up) = health.restarted.zip(health.since).filter(|(failed, up)| up.since(*failed) >= SETTLED)?;
     let is_known = newest_of(known, &service.id).is_some_and(|last| {
@@ -156,7 +157,7 @@ mod tests {
         swarm(fails, 20)
     }
 
-    /// Returns a swarm with one service, whose task failed so many seconds ago and was not replaced, or runs since then.
+    /// Returns a swarm with one service, whose task either failed or started `ago` seconds ago.
     fn swarm(fails: bool, ago: i64) -> World {
         let service = sample::service("web", "r/web:1");
         let state = if fails { TaskState::Failed } else { TaskState::Running };
@@ -209,7 +210,7 @@ mod tests {
             known.extend(watch.look(&world(true), &known, Time(sample::NOW.0 + second * 1000)));
         }
         assert_eq!(known.len(), 1);
-        // Another one, which knows what the first logged, adds nothing.
+        // A second watch that knows the first one's events adds nothing.
         let mut other = HealthWatch::default();
         for second in 40..80 {
             assert_eq!(other.look(&world(true), &known, Time(sample::NOW.0 + second * 1000)), []);
@@ -233,7 +234,7 @@ mod tests {
         trouble.at = Time(sample::NOW.0 - 9_000_000);
         let (ago, or_earlier, _) = event(false, &[trouble.clone()]);
         assert_eq!((ago, or_earlier), (3000, true));
-        // A task that runs since before the trouble says nothing about its end.
+        // A task that was already running before the problem does not show when the problem ended.
         trouble.at = Time(sample::NOW.0 - 1_000_000);
         let (ago, or_earlier, _) = event(false, &[trouble]);
         assert_eq!((ago, or_earlier), (0, true));
@@ -250,7 +251,7 @@ mod tests {
             world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
             world.apply(Observation::Events(Vec::new()), sample::NOW);
             let mut watch = HealthWatch::default();
-            // It was well a minute ago.
+            // The service was healthy a minute ago.
             watch.look(&world, &[], Time(sample::NOW.0 - 60_000));
             world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
             let mut known = Vec::new();

@@ -1,5 +1,7 @@
-//! The conditions in which a node takes no new tasks, with what is known of their origin: since when, by whom and why.
-//! Everything comes from the swarm, its journal and this machine's log, so that it survives a closed console.
+//! Explains why a node takes no new tasks: since when, who caused it, and for what reason.
+//!
+//! Everything comes from the swarm, its journal and the local log, so nothing is lost when a console is closed. Start
+//! at [`node_conditions`].
 
 use std::collections::BTreeSet;
 
@@ -12,35 +14,35 @@ use crate::time::{Time, age};
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::World;
 
-/// A condition in which a node takes no new tasks.
+/// A state or availability that keeps a node from taking new tasks, with its origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeCondition {
-    /// The condition in one word: `down`, `drained` or `paused`, or another state of the engine.
+    /// `down`, `drained`, `paused`, or another node state that Docker reports.
     pub label: String,
     pub origin: ConditionOrigin,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConditionOrigin {
-    /// A change of pinnace.
+    /// A pinnace change drained or paused the node.
     Change {
-        /// The time at which the change began.
+        /// When the change began.
         at: Option<Time>,
-        /// The short name of the operator.
+        /// The operator's short name, such as `ann`.
         by: String,
-        /// The reason that the operator gave; may be empty.
+        /// The reason that the operator gave, or empty if none was given.
         why: String,
     },
-    /// No known change. The node was so at this time; it may have been so before.
+    /// No known change explains the condition. The node had the condition at this time, and possibly earlier.
     Found(Time),
-    /// A part of the journal that is not read yet.
+    /// The origin may be in a part of the journal that has not been read yet.
     Reading,
-    /// An origin that neither the journal nor this machine's log knows.
+    /// Neither the journal nor the local log explains the condition.
     Unknown,
 }
 
 impl NodeCondition {
-    /// Returns the known begin of the condition.
+    /// Returns the earliest time at which the node is known to have had the condition.
     pub fn since(&self) -> Option<Time> {
         match self.origin {
             ConditionOrigin::Change { at, .. } => at,
@@ -49,12 +51,12 @@ impl NodeCondition {
         }
     }
 
-    /// Returns the short name of the operator who caused the condition; empty if it is not known.
+    /// Returns the short name of the operator who caused the condition, or an empty string if unknown.
     pub fn by(&self) -> &str {
         if let ConditionOrigin::Change { by, .. } = &self.origin { by } else { "" }
     }
 
-    /// Returns the reason that the operator gave; empty if there is none.
+    /// Returns the operator's reason for draining or pausing the node, or an empty string.
     pub fn reason(&self) -> &str {
         if let ConditionOrigin::Change { why, .. } = &self.origin { why } else { "" }
     }
@@ -83,8 +85,8 @@ impl NodeCondition {
     }
 }
 
-/// Returns the conditions in which a node takes no new tasks, the state of its connection first; none for a node that is
-/// ready and active.
+/// Returns the conditions that keep a node from taking new tasks: first its state, then its availability. Empty for a
+/// node that is ready and active.
 pub fn node_conditions(world: &World, node: &Node) -> Vec<NodeCondition> {
     let connection = (node.state != NodeState::Ready).then(|| {
         let newest = events_of(world, node).next_back();
@@ -101,13 +103,13 @@ pub fn node_conditions(world: &World, node: &Node) -> Vec<NodeCondition> {
     connection.into_iter().chain(setting).collect()
 }
 
-/// Returns the queries for the records that say who drained or paused the nodes.
+/// Returns the queries for the records that show who drained or paused each node.
 pub fn condition_queries(world: &World) -> BTreeSet<FactQuery> {
     let set = world.nodes.values().filter(|node| node.availability != Availability::Active);
     set.filter_map(|node| newest_edit(world, node).err()).collect()
 }
 
-/// Returns the times and conditions in which this machine found a node, the oldest first.
+/// Iterates over the conditions in which this machine observed a node, oldest first, each with its time.
 fn events_of<'a>(world: &'a World, node: &'a Node) -> impl DoubleEndedIterator<Item = (Time, &'a str)> {
     let condition = |event: &'a ExternalEvent| match &event.what {
         ExternalEventKind::Node { id, condition, .. } if *id == node.id => {
@@ -119,14 +121,14 @@ fn events_of<'a>(world: &'a World, node: &'a Node) -> impl DoubleEndedIterator<I
     world.events().iter().filter_map(condition)
 }
 
-/// Returns when the newest known task of a node was created.
+/// Returns when the newest known task on a node was created.
 fn newest_task(world: &World, node: &NodeId) -> Option<Time> {
     let stored = world.tasks_on_node(node, Time(i64::MIN)).unwrap_or_default();
     stored.iter().filter_map(|task| task.created).chain(world.node_uses.newest_task(node)).max()
 }
 
 fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrigin {
-    // A node that is down was found so, whatever its availability.
+    // Skip `down` events, because they do not show the node's availability.
     let found: Vec<(Time, &str)> =
         events_of(world, node).filter(|(_, condition)| matches!(*condition, "active" | "drained" | "paused")).collect();
     let other = found.iter().rposition(|(_, condition)| *condition != label);
@@ -135,8 +137,8 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
         Err(_) => return ConditionOrigin::Reading,
         Ok(entry) => entry,
     };
-    // If the node was found in another condition after the change, another tool set the present one. A node that takes no
-    // tasks gets none, so a later task proves as well that another tool activated it in between.
+    // If the node was seen in another condition after the change, another tool set the current one. A task created
+    // after the change also proves that another tool activated the node in between.
     let found_other = other.map(|at| found[at].0);
     let took_task = newest_task(world, &node.id);
     let is_superseded = |entry: &ChangeEntry| {
@@ -153,13 +155,13 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
     since.find(|at| took_task.is_none_or(|task| *at >= task)).map_or(ConditionOrigin::Unknown, ConditionOrigin::Found)
 }
 
-/// Returns the newest change that edited a node's availability, if it left the present one; an error with the query for
-/// the record that must be read first.
+/// Returns the newest change that edited a node's availability, provided that it set the current value. The error is
+/// the query for a record that must be read first.
 fn newest_edit<'a>(world: &'a World, node: &Node) -> Result<Option<&'a ChangeEntry>, FactQuery> {
     let history = world.history(&GroupKey::nodes());
     for entry in history.newest_first().filter(|entry| !entry.ticket.is_unbegun()) {
         let Some(record) = &entry.record else {
-            // A record that is gone may be the one that is looked for.
+            // The missing record may be the one that edited the node, so older changes prove nothing.
             return if history.is_gone(entry) { Ok(None) } else { Err(FactQuery::Record(entry.ticket.change.clone())) };
         };
         if let Some(left) = value_left(&node_edits(entry, record, &node.id, AVAILABILITY)) {
@@ -199,7 +201,7 @@ mod tests {
         }
     }
 
-    /// Returns the observations of a change of the node from one availability to another, this long ago.
+    /// Returns the observations for a change that edited the node's availability `minutes` ago.
     fn change(seq: u64, minutes: i64, (from, to): (&str, &str), units: &str) -> [Observation; 2] {
         let id = format!("c{seq}");
         let state = if units == "u" { "running" } else { "done" };
@@ -280,7 +282,7 @@ mod tests {
             for one in change(1, 120, ("active", "drain"), "d") {
                 world.apply(one, sample::NOW);
             }
-            // This machine found it drained before that, too.
+            // This machine had also seen the node drained before that.
             world.apply(Observation::Events(vec![found(100, "drained")]), sample::NOW);
             let task = sample::task("t", &agent, "a", crate::swarm::TaskState::Shutdown, 60);
             let tasks = vec![Task { created: Some(ago(created)), ..task }];

@@ -1,5 +1,5 @@
-//! What happened to a service or a node lately, from whatever Docker and the journal still know. The diagnosis of a service and the
-//! activity chart of a stack each choose from these events.
+//! Lists recent events of a service or a node, from whatever Docker and the journal still know. The diagnosis of a
+//! service and the activity chart of a stack both select from these events.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ pub(crate) enum Happened<'a> {
     Restart,
     Creation,
     Removal,
-    /// With a verb for how the run went.
+    /// A run of a one-off service. The text is `began`, `completed` or `failed`.
     JobRun(&'static str, &'a Task),
     NodeOutage(Duration),
 }
@@ -62,7 +62,8 @@ impl RecentEvent<'_> {
     }
 }
 
-/// Lists the deploys that gave a service new tasks, the newest first. A write that left the service as it was is none of them.
+/// Lists the deploys that replaced a service's tasks, newest first. Writes that left the service unchanged are not
+/// included.
 pub(crate) fn deploys<'a>(world: &'a World, service: &'a Service) -> Vec<RecentEvent<'a>> {
     let past = Past::of(world, service);
     let last = past.last_deploy().map(|deploy| deploy.at);
@@ -70,7 +71,8 @@ pub(crate) fn deploys<'a>(world: &'a World, service: &'a Service) -> Vec<RecentE
     for (deploy, before) in past.deploys.iter().zip(&past.deploys[1..]) {
         let replaced = deploy.replaced.or(Some(before.image));
         let whole = deploy.with_changes(replaced, past.edits_of(deploy));
-        // A task dates its deploy well enough, unless tasks of another revision have the same time. A recording has no date of its own.
+        // A task dates its deploy well enough, unless tasks of another revision have the same time. A recorded external
+        // deploy only shows when it was observed.
         let is_apart =
             deploy.at.since(before.at) > SLACK && deploy.until.is_none_or(|until| until.since(deploy.at) > SLACK);
         let is_dated = !deploy.or_earlier || last == Some(deploy.at) || (is_apart && deploy.has_task_near(SLACK));
@@ -81,11 +83,11 @@ pub(crate) fn deploys<'a>(world: &'a World, service: &'a Service) -> Vec<RecentE
     all
 }
 
-/// Lists the changes of a service's number of replicas, the newest first.
+/// Lists the changes to a service's replica count, newest first.
 pub(crate) fn scalings<'a>(world: &'a World, service: &'a Service) -> Vec<RecentEvent<'a>> {
     let scaling = |at, from, to| RecentEvent { at, subject: &service.name, what: Happened::Scaling { from, to } };
     let events = || world.service_events().iter().rev().filter(|event| event.service == service.id);
-    // The previous spec outlasts Docker's events.
+    // The previous spec still shows the last scaling after Docker has dropped its event.
     let in_spec = service.previous_differs.iter().find_map(|edit| edit.before.zip(edit.after));
     let untold = in_spec.zip(service.updated.filter(|at| !events().any(|event| event.is_near(*at))));
     let told = events().filter_map(|event| match event.kind {
@@ -95,7 +97,7 @@ pub(crate) fn scalings<'a>(world: &'a World, service: &'a Service) -> Vec<Recent
     untold.map(|((from, to), at)| scaling(at, from, to)).into_iter().chain(told).collect()
 }
 
-/// Returns when a running service got its present tasks, unless a deploy brought them.
+/// Returns the restart that gave a running service its current tasks. Returns `None` if a deploy created those tasks.
 pub(crate) fn restart<'a>(world: &'a World, service: &'a Service) -> Option<RecentEvent<'a>> {
     world.running_tasks(&service.id).next()?;
     let at = world.timeline(service).restart()?;
@@ -118,7 +120,7 @@ pub(crate) fn removals<'a>(world: &'a World, stack: &GroupKey) -> Vec<RecentEven
     removed.map(|event| RecentEvent { at: event.at, subject: &event.name, what: Happened::Removal }).collect()
 }
 
-/// `None` unless the service is a job.
+/// Returns the latest run of a one-off service. Returns `None` for any other kind of service.
 pub(crate) fn last_run<'a>(world: &'a World, job: &'a Service) -> Option<RecentEvent<'a>> {
     world.health(&job.id).filter(|health| health.workload == Workload::Job)?;
     let timeline = world.timeline(job);
@@ -132,7 +134,7 @@ pub(crate) fn last_run<'a>(world: &'a World, job: &'a Service) -> Option<RecentE
     Some(RecentEvent { at: run.task.since?, subject: &job.name, what: Happened::JobRun(verb, run.task) })
 }
 
-/// Lists the times at which a node was down and came back, as far as they are known.
+/// Lists the known outages of a node that have ended.
 pub(crate) fn outages<'a>(world: &'a World, node: &'a Node) -> Vec<RecentEvent<'a>> {
     let returns = world.node_returns.iter().filter(|event| event.node == node.id);
     let outage = |left, back: Time| RecentEvent {

@@ -1,4 +1,5 @@
-//! Deploys, removals and scalings that nobody watched, and that only the engine's own events still show.
+//! Recovers deploys, removals and scalings from Docker's event log, when nobody watched them and the service specs no
+//! longer show them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,8 @@ use crate::swarm::{Service, UpdateState};
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{ServiceEvent, ServiceEventKind, World};
 
-/// Returns the removals and scalings that no change explains, and that are neither `known` nor were `found` in the state of the swarm.
+/// Returns the removals and scalings in Docker's event log that pinnace did not cause, and that are in neither `known`
+/// nor `found`.
 pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {
     let remembered = world.remembered_events();
     let mut by_service: BTreeMap<&ServiceId, Vec<&ExternalEvent>> =
@@ -37,7 +39,7 @@ pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEv
                 let again = remembered[nth + 1..]
                     .iter()
                     .find(|later| (&later.service, &later.kind) == (&event.service, &event.kind));
-                // The service itself tells more of its last update.
+                // The service's spec shows its last update in more detail than the event does.
                 let is_last =
                     again.is_none() && service.is_some_and(|service| service.previous_differs.contains(&edit));
                 if is_last || told.iter().any(|told| has_edit(told, &edit) && is_same_time(told, event, again)) {
@@ -77,8 +79,10 @@ pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEv
     events
 }
 
-/// Returns the deploys by other tools that a later write has overwritten in the spec. They wait for the tasks of their services,
-/// which show what else changed; `queries` gets those.
+/// Returns the deploys by other tools that the specs no longer show, because a later write overwrote them.
+///
+/// A deploy is returned only once its service's tasks have been read, since they show what else changed. Until then,
+/// the task query is added to `queries`.
 pub(super) fn untold_deploys(
     world: &World,
     found: &[ExternalEvent],
@@ -155,12 +159,13 @@ fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {
     matches!(&event.what, ExternalEventKind::Service { edits, .. } | ExternalEventKind::Deployed { edits, .. } if edits.contains(edit))
 }
 
-/// An edit that was found without its time is the last such edit before then.
+/// True if the known event `told` has the time of Docker's `event`. An undated event matches the last such edit before
+/// it was found. `again` is the next identical edit.
 fn is_same_time(told: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
     event.is_near(told.at) || (told.is_seen_time && event.at <= told.at && again.is_none_or(|again| told.at < again.at))
 }
 
-/// Returns the group and the member of a removed service by its name, since its labels are gone.
+/// Guesses the group and member of a removed service from its name, because its labels are gone.
 fn likely_place(world: &World, name: &str) -> (GroupKey, String) {
     for (at, _) in name.rmatch_indices('_') {
         let stack = GroupKey { kind: GroupKind::Stack, name: name[..at].to_owned() };

@@ -1,4 +1,6 @@
-//! The last update of a service as the engine shows it, and whether a change of pinnace made it.
+//! Reads a service's last update from its spec, and decides whether a pinnace change made that update.
+//!
+//! Start at `ServiceUpdate::last` and `ServiceUpdate::is_explained`.
 
 use std::time::Duration;
 
@@ -17,22 +19,22 @@ use crate::time::Time;
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::World;
 
-/// An update of a service. It borrows everything: thousands are compared with the known events at each look.
+/// One update of a service. It only borrows its data, because each check compares thousands of updates with the known
+/// events.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ServiceUpdate<'a> {
     group: &'a GroupKey,
     service_id: &'a ServiceId,
     pub(in crate::history) when: EventTime,
     edit: UpdateEdit<'a>,
-    /// The revision of the spec that it led to, if that is known.
+    /// A number that identifies the spec after the update, if known.
     revision: Option<u64>,
-    /// Set if it was compared with the journal before, when it was found.
+    /// True if the update comes from a stored event, and so was already compared with the journal when it was found.
     is_stored: bool,
-    /// Set if no later update of the service is known to have followed until then.
+    /// True unless later updates are known to have followed before the service was read.
     is_last: bool,
 }
 
-/// What an update changed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum UpdateEdit<'a> {
     Image { from: &'a str, to: &'a str },
@@ -41,7 +43,8 @@ enum UpdateEdit<'a> {
 }
 
 impl<'a> ServiceUpdate<'a> {
-    /// Returns the last update of a service, whoever made it; `seen` is its time if it was seen to happen.
+    /// Returns a service's last update, no matter who made it. `seen` is the time of the update if pinnace watched it
+    /// happen.
     pub(in crate::history) fn last(group: &'a GroupKey, service: &'a Service, seen: Option<Time>) -> Option<Self> {
         let update = service.update.as_ref();
         let to = service.image();
@@ -58,8 +61,8 @@ impl<'a> ServiceUpdate<'a> {
             } else {
                 return None;
             };
-            // A job has no status, and neither has an update that replaces no task. The time is then that of the engine's
-            // last write, and each election makes one.
+            // A job has no update status, and neither has an update that replaces no task. The fallback is the time of
+            // Docker's last write, which each leader election moves.
             let at = update.and_then(|update| update.started).or(seen);
             (at.or(service.updated)?, at.is_none(), edit)
         };
@@ -69,7 +72,7 @@ impl<'a> ServiceUpdate<'a> {
         Some(Self { group, service_id: &service.id, when, edit, revision, is_stored: false, is_last: true })
     }
 
-    /// Returns the update that an event is about; `None` for all other events.
+    /// Returns the service update that an event describes, or `None` for other kinds of events.
     pub(in crate::history) fn of(event: &'a ExternalEvent) -> Option<Self> {
         let edit = match &event.what {
             ExternalEventKind::Deployed { from, to, .. } => UpdateEdit::Image { from, to },
@@ -86,13 +89,13 @@ impl<'a> ServiceUpdate<'a> {
         Some(Self { group, service_id, when, edit, revision, is_stored: true, is_last: true })
     }
 
-    /// Returns the update if others followed it before the service was read, which may be changes of pinnace. The whole spec
-    /// that it led to is not known then.
+    /// Marks this update as followed by others, possibly from pinnace, before the service was read. The spec that
+    /// resulted from this update is then unknown.
     pub(super) fn followed_by_others(self) -> Self {
         Self { is_last: false, revision: None, ..self }
     }
 
-    /// Returns whether an event about the same update is known.
+    /// True if `known` already has an event for this update.
     pub(in crate::history) fn is_known(&self, known: &KnownEvents<'_>) -> bool {
         let aspect =
             if matches!(self.edit, UpdateEdit::Others { .. }) { EventAspect::Spec } else { EventAspect::Image };
@@ -104,7 +107,6 @@ impl<'a> ServiceUpdate<'a> {
         })
     }
 
-    /// Returns the event that tells of the update of this service.
     pub(in crate::history) fn event(&self, service: &Service) -> ExternalEvent {
         let (group, service_id, name) = (self.group.clone(), service.id.clone(), service.name.clone());
         let (member, image) = (member_of(service), service.image().to_owned());
@@ -114,7 +116,7 @@ impl<'a> ServiceUpdate<'a> {
                 ExternalEventKind::EngineRolledBack { group, service_id, service: name, member, to: image },
             ),
             UpdateEdit::Image { from, .. } => {
-                // A stack deploy also writes the image into a label.
+                // `docker stack deploy` also writes the image into a label, which is not a separate edit.
                 let edits = service.previous_differs.iter().filter(|part| !part.is_stack_image_label()).cloned();
                 let edits = edits.chain(service.is_forced().then(|| SpecDifference::of(FORCE))).collect();
                 let from = from.to_owned();
@@ -142,8 +144,9 @@ impl<'a> ServiceUpdate<'a> {
         ExternalEvent { at, engine_at, is_seen_time, by: by.to_owned(), what }
     }
 
-    /// Returns whether a change explains the update: it was open at that time, and its record names the image or the edited
-    /// fields. Until the record is read it may. An update may be `early` by so much before the change began.
+    /// True if a pinnace change made this update: the change was running at that time, and its record lists the image
+    /// or the edited fields. A change whose record is unread also counts. The update may precede the change by up to
+    /// `early`.
     pub(super) fn is_explained(&self, world: &World, early: Duration) -> bool {
         let (UpdateEdit::Image { to, .. } | UpdateEdit::EngineRollback { to }) = self.edit else {
             return self.author(world, early) != UpdateAuthor::AnotherClient;
@@ -159,7 +162,7 @@ impl<'a> ServiceUpdate<'a> {
         })
     }
 
-    /// Returns the query for the record that must be read before it is known who made the update.
+    /// Returns the query for the record that must be read to find out who made the update.
     pub(in crate::history) fn query(&self, world: &World) -> Option<FactQuery> {
         match self.author(world, WRITE_TOLERANCE) {
             UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
@@ -167,8 +170,9 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another tool may
-    /// bring the same image: to a service that the change never reached, or from an image that it never knew.
+    /// True if the step may have made this update to the step's image. Another tool can deploy the same image after a
+    /// change is superseded, either to a service that the change never reached, or starting from an image that the
+    /// change never knew.
     fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
         match (entry.step_state(at), self.edit) {
             (StepState::Untouched, _) => !entry.ticket.labels.state.is_terminal(),
@@ -177,12 +181,13 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// Returns the end of a change that is over, if the time of the update is known to compare it with.
+    /// Returns when a change ended. Returns `None` if the change is unfinished, or this update has no exact time to
+    /// compare with.
     fn ended(&self, entry: &ChangeEntry) -> Option<Time> {
         if self.when.is_seen_time { None } else { entry.ticket.ended() }
     }
 
-    /// Returns whether a change was open at the time of the update, as far as that is known.
+    /// True if the change may have been running at the time of this update.
     fn may_be_of(&self, entry: &ChangeEntry, early: Duration) -> bool {
         let began = entry.ticket.created.or(entry.ticket.labels.at);
         let is_before = began.is_some_and(|began| began.since(self.when.at) > early);
@@ -190,14 +195,14 @@ impl<'a> ServiceUpdate<'a> {
         !is_before && !is_after && !entry.ticket.is_unbegun()
     }
 
-    /// Returns who edited fields other than the image. If the engine does not say when, the newest change of the service
-    /// decides: what came before it is not the last update.
+    /// Determines who made an update that kept the image. If Docker gives no time for the update, the service's newest
+    /// change decides, because older changes cannot have made the last update.
     fn author<'w>(&self, world: &'w World, early: Duration) -> UpdateAuthor<'w> {
         let UpdateEdit::Others { parts, is_forced } = self.edit else { return UpdateAuthor::Pinnace };
         let history = world.history(self.group);
         for entry in history.newest_first().filter(|entry| self.may_be_of(entry, early)) {
             let Some(record) = &entry.record else {
-                // It was read when the event was found.
+                // The record was already checked when the event was found.
                 if self.is_stored
                     && entry.ticket.ended().is_some_and(|ended| self.when.at.since(ended) > WRITE_TOLERANCE)
                 {
@@ -206,7 +211,7 @@ impl<'a> ServiceUpdate<'a> {
                 let is_gone = history.is_gone(entry);
                 return if is_gone { UpdateAuthor::Pinnace } else { UpdateAuthor::Unread(&entry.ticket.change) };
             };
-            // The states of an open change are written after its updates.
+            // An unfinished change writes a step's state only after the update, so an untouched step may have begun.
             let is_begun =
                 |at| !entry.ticket.labels.state.is_terminal() || entry.step_state(at) != StepState::Untouched;
             let of_service = record.plan.active().filter(|(_, step)| step.is_on(self.service_id));
@@ -224,13 +229,14 @@ impl<'a> ServiceUpdate<'a> {
                 return UpdateAuthor::AnotherClient;
             }
         }
-        // The change that did it may be pruned.
+        // The change that made the update may have been pruned.
         let oldest = history.newest_first().last().map(|entry| entry.ticket.seq);
         let is_pruned = !self.is_stored && self.when.is_seen_time && oldest.is_some_and(|oldest| oldest > 1);
         if is_pruned { UpdateAuthor::Pinnace } else { UpdateAuthor::AnotherClient }
     }
 
-    /// Returns whether a change that was pruned since may have been open at that time: numbers are missing there.
+    /// True if a change that has since been pruned may have made this update, because change numbers are missing around
+    /// its time.
     pub(super) fn may_be_pruned(&self, world: &World) -> bool {
         let history: &GroupHistory = world.history(self.group);
         let mut later: Option<u64> = None;
@@ -244,13 +250,13 @@ impl<'a> ServiceUpdate<'a> {
     }
 }
 
-/// Who made an update, as far as the journal shows it.
+/// Who made a service update, according to the journal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum UpdateAuthor<'a> {
-    /// A change of pinnace did, or may have done.
+    /// A pinnace change made the update, or may have made it.
     Pinnace,
     AnotherClient,
-    /// Not known before the record of this change is read.
+    /// The author is unknown until this change's record is read.
     Unread(&'a ChangeId),
 }
 
@@ -258,8 +264,8 @@ fn edits_path(step: &Step, path: &str) -> bool {
     step.edits().iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
 }
 
-/// Returns whether a change may have restored what a step had edited. One that is done, superseded or was never begun has
-/// not: another tool did.
+/// True if a change may have rolled a step back. If the step ended as done, superseded or untouched, another tool must
+/// have restored the old values.
 fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     match entry.step_state(step) {
         StepState::Superseded => false,
@@ -268,7 +274,8 @@ fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     }
 }
 
-/// Returns whether a step edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.
+/// True if a step edits this part of the spec. A replica count must equal the step's target, or the original count if
+/// `goes_back` is set.
 fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     if part.path == REPLICAS
         && let Some(Replicas { from, to }) = step.replicas()
@@ -278,10 +285,10 @@ fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     edits_path(step, &part.path) || step.may_write(&part.path, goes_back)
 }
 
-/// Stored with events, as their client.
+/// The author that is stored with an event if the pgEdge control plane manages the service.
 pub(crate) const MAYBE_CONTROL_PLANE: &str = "maybe control plane";
 
-/// Returns the client that probably gave a service another image, in a few words; empty if nothing points to one.
+/// Returns a short name for the client that probably changed a service's image, or an empty string if unknown.
 pub(crate) fn likely_client(service: &Service) -> &'static str {
     match likely_author(service) {
         DriftAuthor::StackDeploy => "likely docker stack deploy",
@@ -291,7 +298,8 @@ pub(crate) fn likely_client(service: &Service) -> &'static str {
     }
 }
 
-/// Returns the client that probably edited a service and left its image. A stack's labels say nothing about that.
+/// Returns a short name for the client that probably made an edit that kept the image, or an empty string if unknown.
+/// Stack labels are no evidence for such an edit.
 pub(super) fn likely_editor(service: &Service) -> &'static str {
     match service.rollback() {
         Some(RollbackOrigin::Client) => "docker service rollback",

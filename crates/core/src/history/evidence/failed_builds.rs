@@ -1,6 +1,9 @@
-//! The swarm's memory of failed builds. A build that failed or was rolled back in one service is suspect for all that could run it.
+//! Finds the builds of a repository that failed anywhere in the swarm. A build that failed or was rolled back in one
+//! service is suspect for every service that could run it. The console's image chooser, plans and the refresh all use
+//! this.
 //!
-//! The memory stores nothing of its own. It joins what [`RolledBack`] knows of each service, so it lasts as long as the journal does.
+//! Nothing extra is stored. The result joins each service's [`RolledBack`] images, so it reaches back as far as the
+//! journal does.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -13,10 +16,10 @@ use crate::swarm::{GroupKey, Service};
 use crate::timeline::Workload;
 use crate::world::World;
 
-/// The most services whose task histories are read for one repository. Those that were updated last come first.
+/// The maximum number of services whose task history is read for one repository. Recently updated services come first.
 const HISTORIES: usize = 20;
 
-/// The failed builds of one repository, under any of their tags.
+/// The builds of one repository that failed or were rolled back in any service, under any tag.
 #[derive(Default)]
 pub struct FailedBuilds<'a>(Vec<(&'a Service, RolledBack)>);
 
@@ -27,12 +30,12 @@ impl<'a> FailedBuilds<'a> {
         Self(all.filter(|(_, builds)| !builds.is_empty()).collect())
     }
 
-    /// Returns what has to be read before the memory of a repository is complete.
+    /// Returns the queries that must be answered before all failed builds of the image's repository are known.
     pub fn queries(world: &World, image: &ImageRef) -> BTreeSet<FactQuery> {
         let mut services = witnesses(world, image);
         let mut queries = BTreeSet::new();
         for group in services.iter().map(|service| GroupKey::of(service)).collect::<BTreeSet<_>>() {
-            // In most groups nothing has ever gone wrong, so their records are not read.
+            // Most groups have never had a failure or a rollback, so their records need not be read.
             if world.history(&group).newest_first().any(ChangeEntry::may_have_gone_back) {
                 queries.extend(RolledBack::queries(world, &group));
             }
@@ -44,12 +47,14 @@ impl<'a> FailedBuilds<'a> {
         queries
     }
 
-    /// Iterates over the services in which a build failed or was rolled back. The digest decides if it is known.
+    /// Iterates over the services in which a build failed or was rolled back. Builds are matched by digest if it is
+    /// known, and otherwise by tag.
     pub fn find(&self, image: &ImageRef, digest: Option<&Digest>) -> impl Iterator<Item = (&'a Service, Reversal)> {
         self.0.iter().filter_map(move |(service, builds)| Some((*service, builds.find(image, digest)?)))
     }
 
-    /// Lists those of them of which an operator is warned. A rollback of several edits at once says too little about the image.
+    /// Lists the services whose failure with this build justifies a warning. A rollback that also undid other edits is
+    /// left out, because the image may not have been the cause.
     pub fn warning_services(&self, image: &ImageRef, digest: Option<&Digest>) -> Vec<(&'a Service, Reversal)> {
         self.find(image, digest).filter(|(_, reversal)| *reversal != Reversal::WithOtherEdits).collect()
     }
@@ -59,7 +64,8 @@ impl<'a> FailedBuilds<'a> {
     }
 }
 
-/// Lists the servers that run a repository, and have had another spec. A job runs another command of its image, so it proves nothing.
+/// Lists the long-running services that use the image's repository and have been updated at least once. One-off
+/// services run a different command of the image, so they prove nothing.
 fn witnesses<'a>(world: &'a World, image: &ImageRef) -> Vec<&'a Service> {
     let name = image.path.rsplit('/').next().unwrap_or_default();
     let is_witness = |service: &&Service| {

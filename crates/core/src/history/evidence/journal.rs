@@ -1,4 +1,4 @@
-//! What changes and recorded deploys show.
+//! Reads clues about images and revisions from the journal's changes and recorded deploys.
 
 use super::Clues;
 use super::members::got_other_build;
@@ -26,18 +26,20 @@ impl Clues<'_> {
         self.found.extend(journal_says(past, timeline, image));
         self.found.extend(failed_in_rollback(past, timeline, image));
         self.found.extend(created_with(past, image));
-        // Each step says how the image that it found had fared. The engine forgets failed tasks.
+        // Each step records whether the image that it replaced had worked. That outlasts the failed tasks, which Docker
+        // forgets.
         for JournaledStep { entry, step, .. } in past.history().steps() {
             if let Some(step) = step.service().filter(|step| *step.id == service.id && same(image, &step.from.image)) {
                 let at = entry.ticket.labels.at.or(entry.ticket.created);
-                // What worked when the step was planned has outlived the failures before it.
+                // An image that worked when the step was planned had recovered from any earlier failures.
                 self.found.extend(step.fared.ran.then(|| Clue::seen(entry.ticket.created)));
                 self.found.extend(step.fared.failed.then_some(Clue::failed_change(at)));
             }
         }
     }
 
-    /// Returns when a rollback replaced the image although its failures had a better suspect.
+    /// Returns the time up to which the image's failures are excused: the end of a rollback that replaced the image,
+    /// although its plan suspected another cause.
     pub(super) fn excused_until(&self) -> Option<Time> {
         let service = self.past.service;
         let mut changes = self.past.history().image_steps_of(&service.id);
@@ -47,7 +49,8 @@ impl Clues<'_> {
         excuse?.entry.ticket.written
     }
 
-    /// Returns from when the image ran with an edit that a failed change was warned of. That change made the engine forget the edit.
+    /// Returns since when the image has run with another edit that an unsuccessful change warned about. Only the
+    /// journal shows this, because that change overwrote Docker's previous spec.
     pub(super) fn edited_since(&self) -> Option<Time> {
         let Past { world, service, .. } = *self.past;
         if same(self.image, service.image()) && world.has_warned_of_edit(service) {
@@ -83,7 +86,8 @@ impl Clues<'_> {
                     return self.found.push(Clue::failed_change(entry.ticket.created));
                 }
                 Some(restore) => revision.is(&step.to.image, &restore.to.copy),
-                // A change knows a spec by the hash of all of it, which only the previous spec can be compared with.
+                // An image change records only a hash of the whole spec, which can be compared with the previous spec
+                // alone.
                 None => {
                     revision.source == CandidateSource::EnginePrevious
                         && same(image, &step.to.image)
@@ -97,12 +101,13 @@ impl Clues<'_> {
     }
 }
 
-/// A step is also done if an operator ended its watch, and proves nothing then.
+/// False if an operator ended the change's watch early. A step is then marked as done without proving that the image
+/// works.
 fn was_watched(entry: &ChangeEntry) -> bool {
     entry.ticket.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.label())
 }
 
-/// Returns the proof of a deploy that created the service with this image, and saw it work.
+/// Returns a positive clue if a pinnace deploy created the service with this image and saw it work.
 fn created_with(past: &Past<'_>, text: &str) -> Option<Clue> {
     let service = past.service;
     let JournaledStep { entry, step, state, .. } = past.history().steps().find(|JournaledStep { step, .. }| {
@@ -110,19 +115,19 @@ fn created_with(past: &Past<'_>, text: &str) -> Option<Clue> {
     })?;
     let has_image = matches!(step.object(), Some(ObjectStep::CreateService { image, .. }) if same(text, image));
     let has_run = step.effect.starts > 0 && step.expects.workload != Workload::Periodic;
-    // Another tool may have removed it, and made another of that name.
+    // Another tool may have removed the service and created a new one with the same name.
     let is_same_service = service.created <= entry.ticket.written;
     let is_proof = has_image && has_run && is_same_service && state == StepState::Done && was_watched(entry);
     is_proof.then(|| Clue::seen(entry.ticket.created))
 }
 
-/// Returns what the newest change to an image shows about it, among those that show anything.
+/// Returns the clue from the newest change that deployed the image and had a conclusive result.
 fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
     let service = past.service;
     let mut lacked = None;
     for change in past.history().image_steps_of(&service.id).filter(|change| same(text, &change.image.to.image)) {
         let began = change.began();
-        // A change of a service without tasks is done at once, and proves nothing.
+        // A change to a service without tasks is done immediately, and proves nothing.
         let has_tasks = change.step.effect.restarts + change.step.effect.stays > 0;
         if change.state == StepState::Done && has_tasks && was_watched(change.entry) {
             return Some(Clue::seen(began));
@@ -142,7 +147,7 @@ fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<
     lacked
 }
 
-/// Returns the failure of an image that the newest of some changes restored after its update had failed.
+/// Returns a failure clue if the image also failed when a change rolled back to it after a failed update.
 fn failed_in_rollback(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
     let change =
         past.history().updates_of(&past.service.id).filter(|change| !change.image.keeps_image()).find(|change| {
@@ -153,20 +158,21 @@ fn failed_in_rollback(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> O
     is_by_program.then(|| Clue::failed_change(change.entry.ticket.written))
 }
 
-/// Returns whether a change failed at this step, which changed nothing but the image.
+/// True if the change failed at this step, and the step changed nothing but the image.
 fn failed_by_image(change: &ServiceChange<'_>) -> bool {
     let ServiceChange { entry, plan, at, step, state, .. } = *change;
     if !matches!(state, StepState::Failed | StepState::RolledBack) || entry.ticket.labels.is_refused(at) {
         return false;
     }
-    // The last step that was touched is the one that failed: those before it may have gone back only because of it.
+    // The last step that was touched is the one that failed. Earlier steps may have been rolled back only because of
+    // it.
     let is_last = (at + 1..plan.steps.len()).all(|later| entry.step_state(later) == StepState::Untouched);
     let has_other_parts = step.rewrite().is_some_and(|rewrite| rewrite.has_other_parts() || !step.tries_build());
     if !entry.is_culprit(at).unwrap_or(is_last) || has_other_parts {
         return false;
     }
-    // A rollback that nobody ordered leaves services that were failing before. Of a change that the operator took back or left in
-    // part, a step can have failed on its way back.
+    // An automatic rollback leaves out services that were already failing. If an operator rolled the change back or
+    // left it partly applied, a step may have failed during its rollback instead.
     let is_kept = |(at, step): (usize, &Step)| match entry.spec_state(at) {
         StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
         state => matches!(state, StepState::Untouched | StepState::RolledBack),

@@ -1,4 +1,5 @@
-//! What is known of the image of a database member. Its task stays up as long as Patroni does, even without a working PostgreSQL.
+//! Corrects the evidence about the image of a database member. A member's task stays up as long as Patroni does, even
+//! if PostgreSQL does not work.
 
 use super::Clues;
 use crate::history::past::Past;
@@ -10,7 +11,8 @@ use crate::timeline::limits::UNATTENDED;
 use crate::timeline::{Clue, Sign};
 use crate::world::World;
 
-/// True if a member has not started, or does not replicate, and nothing shows that it has worked since its image changed.
+/// True if a database member has not started or does not replicate, and nothing shows that it has worked since its
+/// image changed.
 pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
     let Some(deploy) = past.deploys.first().filter(|deploy| deploy.images().is_some()) else { return false };
@@ -22,7 +24,8 @@ pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
         let is_only_task = deploy.tasks().map(|task| &task.id).eq([&found.task]);
         is_only_task && found.starts.has_never_started()
     });
-    // Nothing records when a subscription went down, but nobody leaves one down for long.
+    // Nothing records when a subscription went down. Nobody leaves one down for long, so only a recent deploy is
+    // suspected.
     let is_recent = world.heard.is_some_and(|now| now.since(deploy.at) < UNATTENDED);
     match world.membership(service) {
         Some(member) if member.is_about_replication && is_recent => true,
@@ -32,7 +35,8 @@ pub(crate) fn fails_since_new_image(past: &Past<'_>) -> bool {
     }
 }
 
-/// True if pgEdge's control plane deployed another build than a step had planned. The planned one has then not been tried.
+/// True if the pgEdge control plane deployed a different build than the step had planned, so the planned build was
+/// never tried.
 pub(super) fn got_other_build(world: &World, service: &Service, change: &ServiceChange<'_>) -> bool {
     let (from, to) = (&change.image.from.image, &change.image.to.image);
     let since = || world.tasks(&service.id).iter().filter(|task| task.created >= change.began());
@@ -42,7 +46,8 @@ pub(super) fn got_other_build(world: &World, service: &Service, change: &Service
 }
 
 impl Clues<'_> {
-    /// Discounts the time for which the tasks of a pgEdge instance were up, unless it is longer than any outage would last.
+    /// Corrects the clues for a database member, whose task can be up while PostgreSQL is not. Unless the member may be
+    /// working on this image, uptime counts as proof only if it is longer than any outage would last.
     pub(super) fn doubt_health_check(&mut self) {
         let Past { world, service, .. } = *self.past;
         let is_current = same(self.image, service.image());

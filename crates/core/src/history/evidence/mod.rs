@@ -1,4 +1,16 @@
-//! Gathers the clues about a service's images and revisions, from its timeline and the journal.
+//! Judges whether a service's images and revisions worked.
+//!
+//! A *clue* is one sign of success or failure, such as a task that stayed up or a change that failed. This module
+//! gathers clues from tasks, the journal and releases, and `Evidence::weigh` turns them into a verdict. Start at
+//! [`evidence`].
+//!
+//! - `journal.rs` reads clues from changes and recorded deploys.
+//! - `members.rs` corrects the clues for database members.
+//! - `outages.rs` excuses failures that a dependency caused.
+//! - `revisions.rs` lists a service's revisions with their verdicts.
+//! - `rolled_back.rs` and `replaced.rs` find the images that were rejected in one service.
+//! - `failed_builds.rs` joins the failures of all services that use a repository.
+//! - `provenance.rs` checks whether anything besides the journal confirms an image.
 
 mod failed_builds;
 mod journal;
@@ -31,7 +43,8 @@ struct Clues<'a> {
 }
 
 impl Clues<'_> {
-    /// Adds the failures that only Docker's events still show: it pauses a rollout if a task fails.
+    /// Adds a failure for each selected deploy whose tasks are gone, but whose rollout Docker's events show as paused.
+    /// Docker pauses a rollout when a task fails.
     fn add_paused_rollouts(&mut self, is_meant: impl Fn(&Deploy<'_>) -> bool) {
         for deploy in self.past.deploys[1..].iter().filter(|deploy| is_meant(deploy)) {
             let is_forgotten = deploy.change.is_none() && deploy.tasks().next().is_none();
@@ -41,7 +54,7 @@ impl Clues<'_> {
         }
     }
 
-    /// Drops the failures of tasks that have another explanation.
+    /// Drops the failures that have another explanation, such as an outage of a dependency.
     fn excuse(&mut self) {
         if self.found.iter().any(Clue::is_failure) {
             let outages = Outages::in_past(self.past);
@@ -52,7 +65,8 @@ impl Clues<'_> {
     }
 }
 
-/// Returns the evidence about an image, by text or digest, with whatever templates it had.
+/// Returns the evidence on whether an image worked in a service, with any task template. The image is matched by
+/// reference or digest.
 pub fn evidence(world: &World, service: &Service, image: &str) -> Evidence {
     of_image(&Past::of(world, service), image)
 }
@@ -73,7 +87,7 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
     let edited = clues.edited_since();
     clues.found.retain(|clue| clue.concerns_image() && !(clue.is_failure() && edited.is_some() && clue.at >= edited));
     clues.excuse();
-    // The tasks of a service that is well may not have been read.
+    // The tasks of a healthy service may not have been read.
     if same(image, service.image()) && has_settled(world, service) {
         clues.found.push(Clue::seen(world.heard));
     }
@@ -83,7 +97,7 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
     clues.found.extend(released.map(|(release, _)| Clue::seen(release.reached)));
     let has_crashed = world.releases(group).crashed(&service.name).any(|spec| same(image, &spec.editable_fields.image));
     if has_crashed && released.is_none() && !same(image, service.image()) {
-        // A mark is the last word: it goes when its spec is seen working again.
+        // A crash mark overrides earlier clues, because it is removed when the spec is seen working again.
         clues.found.push(Clue::failed_change(world.heard));
     }
     clues.doubt_health_check();
@@ -92,7 +106,8 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
     Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
 }
 
-/// Returns the evidence about a revision, with the clues of its listed tasks. The journal counts only where tasks say nothing.
+/// Returns the evidence on whether the revision at index `copy` worked. `found` holds the clues from its listed tasks.
+/// The journal is consulted only if the tasks give no clue.
 pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evidence {
     let Past { world, ref group, service, .. } = *past;
     let revision = &past.copies[copy].revision;
@@ -125,8 +140,8 @@ pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evi
     Evidence::weigh(&clues.found)
 }
 
-/// Returns whether another instance of the same database runs the image well: all of them run the same program on copies
-/// of the same data.
+/// True if another instance of the same database is healthy with this image. That counts as evidence because all
+/// instances run the same program on copies of the same data.
 fn runs_in_sibling(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
     let mut others = world.members(group).filter(|other| other.id != service.id && same(image, other.image()));
     group.kind == GroupKind::Database && others.any(|other| has_settled(world, other))
@@ -140,26 +155,28 @@ fn is_well(world: &World, service: &Service) -> bool {
     matches!(world.health(&service.id).map(|health| health.state), Some(HealthState::Ok | HealthState::Finished))
 }
 
-/// Returns whether an image is proven to have run in this very service.
+/// True if the image is proven to have worked in this service itself, not just in another instance of its database.
 pub(crate) fn ran_here(world: &World, service: &Service, text: &str) -> bool {
     let past = evidence(world, service, text);
-    // Another instance has its own data: what runs there may not run on the data here.
+    // Another instance has its own data, so an image that works there may still fail here.
     past.verdict == RunVerdict::Ran && !past.in_sibling
 }
 
-/// Returns whether an image is known to have failed in a service, and not to have run well since.
+/// True if the image is known to have failed in the service, and has not worked there since.
 pub fn failed_here(world: &World, service: &Service, image: &str) -> bool {
     evidence(world, service, image).has_failed()
 }
 
-/// Returns the image that last ran well in a service: the current one if the service is healthy, else the newest one that is proven
-/// to have run. Without proof, it is the newest one that is not known to have failed: the checks that compare versions must not be
-/// lost for lack of proof.
+/// Returns the image that last worked in a service: the current image if the service is healthy, or else the newest
+/// image that is proven to have worked.
+///
+/// Without such proof, returns the newest image that is not known to have failed, so that the checks that compare
+/// versions still run.
 pub(crate) fn last_healthy(world: &World, service: &Service) -> Option<String> {
     if is_well(world, service) {
         return Some(service.image().to_owned());
     }
-    // For a stopped service, or one whose node is down, the spec is the last evidence.
+    // If the service is stopped or its node is down, the image in the current spec is the best evidence.
     let state = world.health(&service.id).map(|health| health.state);
     let rests = matches!(state, Some(HealthState::Stopped | HealthState::NodeDown | HealthState::Unknown));
     let past = Past::of(world, service);
@@ -214,13 +231,13 @@ mod tests {
         assert_eq!(healthy(&service, tasks).as_deref(), Some("r/web:1"));
     }
 
-    /// What the tasks of an image say about it, beside a service that runs another one.
+    /// Returns the evidence that these tasks give about their image, in a service that has moved on to another image.
     fn past(tasks: Vec<Task>) -> Evidence {
         let service = sample::service("web", "r/web:now");
         evidence(&world(&service, tasks), &service, "r/web:x")
     }
 
-    /// A task of the image that lived for this time and ended ten minutes ago.
+    /// Returns a task that lived for `seconds` and ended ten minutes ago.
     fn lived(state: TaskState, seconds: i64, error: &str) -> Task {
         let service = sample::service("web", "r/web:now");
         let end = 600;
@@ -237,7 +254,7 @@ mod tests {
     fn a_task_that_was_shut_down_proves_a_run_only_by_its_lifetime() {
         use RunVerdict::{FailedHere, NotKnown, Ran};
         let exited = "task: non-zero exit (3)";
-        // It may wait for 5 s of restart delay and 10 s of stop grace before it starts.
+        // A task may wait for 5 s of restart delay and 10 s of stop grace period before it starts.
         for (tasks, verdict, failed_last) in [
             (vec![], NotKnown, false),
             (vec![lived(TaskState::Shutdown, 4, "")], NotKnown, false),
@@ -256,7 +273,7 @@ mod tests {
             (vec![lived(TaskState::Failed, 4, "starting container failed: Address already in use")], NotKnown, false),
             (vec![lived(TaskState::Rejected, 4, "assigned node no longer meets constraints")], NotKnown, false),
             (vec![lived(TaskState::Rejected, 4, "No such image")], FailedHere, false),
-            // The node broke off the start: that says nothing about the image.
+            // The node cancelled the start, which is no evidence about the image.
             (
                 vec![lived(TaskState::Rejected, 4, "rpc error: code = Canceled desc = context canceled")],
                 NotKnown,
@@ -345,7 +362,7 @@ mod tests {
         assert!(!ran(&service, vec![], "r/pg:18"), "the engine's previous spec is no proof");
         let waits = task("w", &service, "r/pg:17", TaskState::Pending, 5);
         assert!(!ran(&service, vec![waits], "r/pg:17"), "nor is the spec of what never started");
-        // In a crash loop the image runs at moments, but it did not run well; scaling to 0 does not change that.
+        // An image in a crash loop runs briefly but does not work, and scaling to 0 does not change that verdict.
         let ends = |ago| task(&format!("e{ago}"), &service, "r/pg:17", TaskState::Failed, ago);
         let old = task("o", &service, "r/pg:16", TaskState::Shutdown, 900);
         let loops =
@@ -377,7 +394,7 @@ mod tests {
             let group = GroupKey::of(&bad);
             let found = evidence(&world, &bad, "r/web:x");
             assert_eq!((found.verdict, found.in_sibling), (verdict, verdict == RunVerdict::Ran), "{group}");
-            // What failed in the service itself outweighs it.
+            // A failure in the service itself outweighs a success in another instance.
             let here = Task { image: "r/web:x".into(), ..failed };
             world.apply(Observation::Tasks { service: bad.id.clone(), tasks: vec![here] }, sample::NOW);
             assert_eq!(evidence(&world, &bad, "r/web:x").verdict, RunVerdict::FailedHere);
@@ -391,7 +408,7 @@ mod tests {
         let mut world = World::default();
         world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-        // It ran for three days, and has been in a crash loop for the last minutes.
+        // The image ran for three days, and has been in a crash loop for the last few minutes.
         let later = |seconds: i64| Time(sample::NOW.0 + seconds * 1000);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![up(3 * 86_400)] }, sample::NOW);
         let failed = Task { since: Some(later(300)), ..task("f", &service, "r/web:x", TaskState::Failed, 0) };
@@ -469,7 +486,7 @@ mod tests {
     #[test]
     fn a_service_that_wants_no_task_proves_nothing() {
         for (running, verdict) in [(0, RunVerdict::NotKnown), (1, RunVerdict::Ran)] {
-            // A global service without a suitable node is well.
+            // A global service without a suitable node is healthy.
             let mut service = Service { mode: ServiceMode::Global, ..sample::service("agent", "r/agent:1") };
             (service.running, service.desired) = (Some(running), Some(running));
             let mut world = World::default();

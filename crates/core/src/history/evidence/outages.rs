@@ -1,4 +1,5 @@
-//! When a service may have failed for want of one that its spec names. Such failures say nothing about its revision.
+//! Finds the periods in which a service's dependencies were unavailable. A dependency is another service that the spec
+//! refers to. Failures in these periods are no evidence against the service's own revision.
 
 use std::ops::RangeInclusive;
 
@@ -14,7 +15,7 @@ const EVER: Time = Time(i64::MAX);
 #[derive(Default)]
 pub(crate) struct Outages<'a> {
     periods: Vec<RangeInclusive<Time>>,
-    /// The used services that are up now. Their tasks show when they were not.
+    /// The timelines of the dependencies that are currently up. Their tasks show when they were down.
     recovered: Vec<Timeline<'a>>,
 }
 
@@ -46,14 +47,14 @@ impl<'a> Outages<'a> {
             let serves = timeline.runs.iter().any(|run| run.is_running() && run.has_lasted);
             if health.state == HealthState::Stopped || (health.state.is_trouble() && !serves) {
                 let began = if health.since_or_earlier { Some(deployed) } else { stopped.or(health.since) };
-                // What was down long before the deploy did not keep the earlier revision from working.
+                // A dependency that was down long before the deploy did not keep the earlier revision from working.
                 outages
                     .periods
                     .extend(began.filter(|at| deployed.since(*at) < RECENT).map(|at| at.before(SLACK)..=EVER));
             } else {
                 outages.recovered.push(timeline);
             }
-            // A later release of it may run, and yet not serve.
+            // A dependency that was deployed later may be running and still not serve requests.
             let released = last_deploy(world, used).filter(|deploy| deploy.at.since(deployed) > POSSIBLE_DEPLOY);
             outages.periods.extend(released.map(|deploy| deploy.at..=EVER));
         }

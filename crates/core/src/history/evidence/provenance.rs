@@ -1,5 +1,5 @@
-//! Whether the engine or this machine knows that a service had an image, or only the journal says so. Whoever may create configs in
-//! the swarm can write that.
+//! Checks whether Docker or this machine confirms that a service had an image. The journal alone is weak evidence,
+//! because anyone who can create configs in the swarm can write to it.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,12 @@ use crate::swarm::{GroupKey, GroupKind, Service};
 use crate::text::clean;
 use crate::world::World;
 
-/// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
-/// another instance of the same database, a release, this console, or the local log of this machine.
+/// True if a source other than the journal shows that the service had the image `text`. Such sources are the spec, the
+/// previous spec, a task, another instance of the same database, a release, this console's memory and the local log.
 ///
 /// # Errors
-/// The queries that must be answered first.
+///
+/// Returns the queries that must be answered first.
 pub(crate) fn is_known_beside_journal(
     world: &World,
     group: &GroupKey,
@@ -43,8 +44,8 @@ pub(crate) fn is_known_beside_journal(
     if wants.is_empty() { Ok(false) } else { Err(wants) }
 }
 
-/// Describes the journal's newest entry that names an image for a service, and who wrote it, as it says itself; `None` if
-/// no entry that was read names it.
+/// Describes the newest journal entry that mentions the image `text` for a service, with the author that the entry
+/// claims. Returns `None` if no entry read so far mentions the image.
 pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<String> {
     let history = world.history(group);
     let named = history.newest_first().find(|entry| {

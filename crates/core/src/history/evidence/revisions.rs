@@ -1,4 +1,4 @@
-//! The revisions of a service of which there is a copy, each with its verdict.
+//! Lists the revisions of a service that can still be restored, each with a verdict on whether it worked.
 
 use std::collections::HashMap;
 
@@ -10,7 +10,8 @@ use crate::swarm::{HealthState, Service};
 use crate::timeline::{Clue, RunVerdict};
 use crate::world::World;
 
-/// Lists the revisions of a service: the present one, then the others, the newest first. Empty until its tasks were read.
+/// Lists a service's restorable revisions with their verdicts: the current revision, then the others, newest first.
+/// Empty until the service's tasks have been read.
 pub fn revisions(world: &World, service: &Service) -> Vec<Revision> {
     revisions_in(&Past::of(world, service))
 }
@@ -23,12 +24,13 @@ pub(in crate::history) fn revisions_in(past: &Past<'_>) -> Vec<Revision> {
     judged(past, &order)
 }
 
-/// Lists them by the indexes of their copies.
+/// Lists a service's revisions with their verdicts in the order of `Past::copies`, so that a `Template::Copy` index
+/// applies to the result.
 pub(in crate::history) fn revisions_by_copy(past: &Past<'_>) -> Vec<Revision> {
     judged(past, &(0..past.copies.len()).collect::<Vec<_>>())
 }
 
-/// Returns the revision of a deploy, if there is a copy of it.
+/// Returns a deploy's revision with its verdict, or `None` if no copy of the revision is left.
 pub(crate) fn revision_of(past: &Past<'_>, deploy: &Deploy<'_>) -> Option<Revision> {
     let Template::Copy(at) = deploy.template else { return None };
     judged(past, &[at]).pop()
@@ -59,7 +61,8 @@ fn judged(past: &Past<'_>, copies: &[usize]) -> Vec<Revision> {
     all
 }
 
-/// Returns the previous spec if only its labels differ. It has no tasks of its own, so the revisions of the service do not list it.
+/// Returns the previous spec as a revision if it differs from the current spec only in its labels. Such a spec has no
+/// tasks of its own, so `revisions` does not list it.
 pub(in crate::history) fn before_relabelling(service: &Service, present: &Revision) -> Option<Revision> {
     let specs = service.compared.as_ref()?;
     service.is_relabelled().then(|| Revision {
@@ -70,8 +73,8 @@ pub(in crate::history) fn before_relabelling(service: &Service, present: &Revisi
     })
 }
 
-/// Returns whether a service may owe its trouble to its present revision. A node that is away is a cause of its own, and a rollout
-/// whose new tasks run is no trouble.
+/// True if the service is unhealthy and its current revision may be the cause. An unavailable node does not count, and
+/// neither does a rollout whose new tasks are running.
 pub(crate) fn is_failing(world: &World, service: &Service, present: &Revision) -> bool {
     world.is_unsettled(service)
         && match present.verdict {
@@ -81,7 +84,8 @@ pub(crate) fn is_failing(world: &World, service: &Service, present: &Revision) -
         }
 }
 
-/// Returns whether a service is in trouble, and not only because one of its nodes is down or drained, or its manager repeats it.
+/// True if a service is unhealthy, and not merely because a node is down or drained, or because Docker keeps restarting
+/// a completed one-off service.
 pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     world.health(&service.id).is_some_and(|health| {
         let by_node =
@@ -90,8 +94,9 @@ pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     })
 }
 
-/// Returns the revision whose other parts a rollback to an image offers: the last one with that image, else the last of all.
-/// One that failed or was rolled back is not offered.
+/// Returns the revision whose other spec parts are offered along with a rollback to `image`: the newest earlier
+/// revision with that image, or else the newest with any image. Revisions that failed or were rolled back are never
+/// offered.
 pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
     let others = || {
         all.iter().skip(1).filter(|revision| {

@@ -1,4 +1,5 @@
-//! The images that were rolled back in a service: no update offers them, and no stack file should bring them back.
+//! Finds the images that failed or were rolled back in a service. Updates do not offer these images, and a stack file
+//! should not bring them back.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +16,16 @@ use crate::swarm::{GroupKey, RollbackOrigin, Service};
 use crate::timeline::RunVerdict;
 use crate::world::World;
 
-/// Why a service no longer has an image.
+/// How an image came to be rejected in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reversal {
-    /// A person wanted it out, who may have seen a fault that no task shows.
+    /// A person rolled the image back, possibly because of a fault that no task shows.
     Ordered,
-    /// Its update failed, and pinnace or Docker took that back.
+    /// The update to the image failed, and pinnace or Docker rolled it back.
     AfterFailure,
-    /// Docker took it out together with other edits, any of which may have been the fault.
+    /// Docker rolled the image back together with other edits, any of which may have been the cause.
     WithOtherEdits,
-    /// Its tasks failed, and a later deploy replaced it.
+    /// The image's tasks failed, and a later deploy replaced the image.
     Replaced,
 }
 
@@ -34,12 +35,12 @@ impl Reversal {
     }
 }
 
-/// The images of one service.
+/// The images that failed or were rolled back in one service, each with the reason.
 #[derive(Clone, Debug, Default)]
 pub struct RolledBack(Vec<(ImageRef, Reversal)>);
 
 impl RolledBack {
-    /// Returns the queries for the records of a group that are not read yet.
+    /// Returns the queries for a group's unread records, which `RolledBack::of` needs for a complete result.
     pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
         let history = world.history(group);
         let mut queries = unread(history, history.newest_first());
@@ -47,7 +48,8 @@ impl RolledBack {
         queries
     }
 
-    /// Finds them in Docker's last rollback, the journal and the tasks that were read. The newest word about an image counts.
+    /// Collects a service's rejected images from Docker's last rollback, the journal and the tasks read so far. The
+    /// newest information about an image wins.
     pub fn of(world: &World, group: &GroupKey, service: &Service) -> Self {
         let mut words = BTreeMap::from([(service.image(), None)]);
         if let Some(DockerRollback { image: Some(image), by, edits, .. }) = DockerRollback::of(world, group, service) {
@@ -73,13 +75,15 @@ impl RolledBack {
                 StepState::RolledBack
                     if from != to && !plan.goes_back() && !entry.ticket.labels.is_refused(change.at) =>
                 {
-                    // Unasked, the steps before the one that failed went back only because of it.
+                    // In an automatic rollback, the steps before the failed step were rolled back only because of that
+                    // step.
                     let failed =
                         plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();
                     if entry.ticket.labels.state == ChangeState::RolledBackByUser {
                         words.entry(to).or_insert(Some(Reversal::Ordered));
                     } else if let Some(is_culprit) = entry.is_culprit(change.at) {
-                        // After a bad variable, the next file rightly has the same image.
+                        // If a bad environment variable may be the cause, the next stack file can rightly have the same
+                        // image.
                         if is_culprit && !change.step.rewrite().is_some_and(Rewrite::has_other_parts) {
                             words.entry(to).or_insert(Some(Reversal::AfterFailure));
                         }
@@ -109,7 +113,8 @@ impl RolledBack {
         self.0.is_empty()
     }
 
-    /// Looks for an image: by digest if both are known, since a tag may have been built again.
+    /// Returns why an image was rejected, or `None` if it was not. Digests are compared if both are known, because a
+    /// tag may have been rebuilt.
     pub fn find(&self, image: &ImageRef, digest: Option<&Digest>) -> Option<Reversal> {
         let found = self.0.iter().find(|(back, _)| match back.digest.as_ref().zip(digest) {
             Some((theirs, ours)) => theirs == ours,
@@ -118,7 +123,7 @@ impl RolledBack {
         found.map(|(_, reversal)| *reversal)
     }
 
-    /// Returns the query for the tasks of a service that may have had other images.
+    /// Returns the query for a service's task history, if the service has ever been updated and the history is unread.
     pub fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
         (service.previous.is_some() && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
     }

@@ -1,5 +1,7 @@
-//! Image caches of nodes: the nodes that a service's tasks may be placed on, and whether an image is known to
-//! have been there. If so, the node has it cached, unless it was pruned.
+//! Estimates which nodes have an image cached. A node that is known to have had the image still has it, unless the
+//! image was pruned.
+//!
+//! Start at `landings`, which checks each node that a service's tasks may be placed on.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,27 +12,29 @@ use crate::text::{clean, join_names};
 use crate::time::{Time, age};
 use crate::world::World;
 
-/// The most nodes that a sentence names.
+/// The maximum number of nodes that one message lists by name.
 const NAMED: usize = 4;
 
-/// Returns the nodes on which tasks of a service can start now, sorted by host name, and for each whether the image is
-/// known to have been there. Empty for an image without a digest, because the image that its tag named at that time is
-/// unknown.
+/// Returns the nodes that can take a service's tasks, sorted by host name, and whether each is known to have had the
+/// image. Empty for an image without a digest, because its tag may have pointed to another build at the time.
 pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
     if digest_of(image).is_none() { Vec::new() } else { nodes_by_text(world, group, service, image) }
 }
 
-/// Returns the nodes like [`landings`], also for an image without a digest: they had an image of this name.
+/// Returns the nodes that can take a service's tasks, and whether each is known to have had the image. Unlike
+/// [`landings`], this also accepts an image without a digest, and matches it by name.
 pub(crate) fn nodes_by_text(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
     candidate_nodes(world, service, end, ran_on(world, group, end, Task::had_its_image))
 }
 
-/// The names of nodes, each with the time until which it had an image; `None` if it runs there now or the time is not known.
+/// Maps node names to the last time that each node had an image. `None` means that the image is running there, or that
+/// the time is unknown.
 type Stays = BTreeMap<String, Option<Time>>;
 
-/// Where each image was, by its digest: a plan of many services reads the swarm's tasks once.
+/// An index from image digests to the nodes that had each image. It lets a plan for many services scan the swarm's
+/// tasks only once.
 pub(crate) struct ImagePlaces(BTreeMap<String, Stays>);
 
 impl ImagePlaces {
@@ -42,7 +46,8 @@ impl ImagePlaces {
         Self(all)
     }
 
-    /// Returns what [`landings`] does.
+    /// Returns the nodes that can take a service's tasks, and whether the index shows the image on each. Empty for an
+    /// image without a digest.
     pub(crate) fn landings(&self, world: &World, service: &Service, image: &str) -> Vec<CandidateNode> {
         let Some(digest) = digest_of(image) else { return Vec::new() };
         candidate_nodes(world, service, digest.as_str(), self.0.get(digest.as_str()).cloned().unwrap_or_default())
@@ -52,12 +57,12 @@ impl ImagePlaces {
 fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
     if !host.is_empty() {
         let known = stays.entry(host.to_owned()).or_insert(until);
-        // An image that runs now has no end time.
+        // An image that is still running has no end time, so `None` wins.
         *known = known.zip(until).map(|(one, other)| one.max(other));
     }
 }
 
-/// Returns the names of the nodes that had an image, without those that may never have got it to run.
+/// Returns the names of the nodes that ran an image. Nodes on which the image may never have started are left out.
 pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Vec<String> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
@@ -79,13 +84,13 @@ pub(crate) fn nodes_that_ran(world: &World, group: &GroupKey, image: &str) -> Ve
 
 fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
     let names = NodeNames::new(world.nodes.values());
-    // A console remembers the tasks that the engine forgot.
+    // A console remembers tasks that Docker has already forgotten.
     for (node, seen) in world.nodes.values().filter_map(|node| Some((node, world.node_uses.image(&node.id, end)?.last)))
     {
         had.entry(names.of(node)).or_insert(Some(seen));
     }
     let all = world.candidates(service);
-    // A node that is down or drained gets no task, unless there is no other.
+    // Nodes that are down or drained are left out, unless there are no others.
     let takes = all.iter().copied().filter(|node| node.takes_tasks()).collect::<Vec<_>>();
     let mut nodes: Vec<CandidateNode> = if takes.is_empty() { all } else { takes }
         .into_iter()
@@ -105,19 +110,20 @@ fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) 
     nodes
 }
 
-/// Returns the names of the nodes on which a task with an image of this digest, or this text, passes `counts`, in any service, each with
-/// the time of its end; `None` if it runs there now or the time is not known.
+/// Returns the nodes that had an image in any service, each with the time of the last use. `digest` is the image's
+/// digest, or its full reference if it has none. Only tasks that satisfy `counts` are considered.
 ///
-/// Records hold host names only, so they prove nothing about nodes that share one.
+/// Journal records hold only host names, so they prove nothing about nodes that share a host name.
 fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task) -> bool) -> Stays {
-    // Called for many tasks: comparing the end of the text is cheaper than parsing it.
+    // This runs for many tasks, and comparing the end of the text is cheaper than parsing it.
     let is = |image: &str| image.strip_suffix(digest).is_some_and(|name| name.is_empty() || name.ends_with('@'));
     let mut found = Stays::new();
     each_stay(world, group, (is, counts), |_, host, until| note(&mut found, host, until));
     found
 }
 
-/// Calls `note` with image, node and end of each stay of the images that pass `is`.
+/// Calls `note` with the image, the node name and the end time for each known use of an image that satisfies `is`.
+/// Tasks must also satisfy `counts`.
 fn each_stay(
     world: &World,
     group: &GroupKey,
@@ -134,8 +140,8 @@ fn each_stay(
     for entry in world.history(group).newest_first() {
         let Some(record) = &entry.record else { continue };
         for PlacedImageStep { at, step, image } in record.plan.image_steps() {
-            // A record names the nodes as they were before the change. Only for a service with a single possible node
-            // is that also where the new image ran.
+            // A record lists the nodes from before the change. The new image is known to have run there only if the
+            // service has a single eligible node.
             if is(&image.to.image)
                 && entry.step_state(at) == StepState::Done
                 && is_bound(world, &image.service, &step.hosts)
@@ -151,18 +157,19 @@ fn each_stay(
     }
 }
 
-/// Returns whether this host is the only candidate node of a service.
+/// True if `host` is the only node that the service's tasks can be placed on.
 fn is_bound(world: &World, service: &ServiceId, host: &str) -> bool {
     let candidates = world.services.get(service).map(|service| world.candidates(service)).unwrap_or_default();
     matches!(candidates.as_slice(), [node] if node.hostname == host)
 }
 
-/// Describes in one sentence which of these nodes had the image, and for which that is not known.
+/// Describes in one sentence which of the nodes had an image, and which may not have it.
 pub fn describe(lands: &[CandidateNode], now: Time) -> String {
     describe_nodes(lands, lands.len() == 1, now)
 }
 
-/// Does the same for some of the nodes; `is_only` is set if tasks can start on no other.
+/// Describes in one sentence which of the given nodes had an image, and which may not have it. Set `is_only` if the
+/// tasks cannot start on any other node.
 pub(crate) fn describe_nodes(lands: &[CandidateNode], is_only: bool, now: Time) -> String {
     let until = |land: &CandidateNode| land.until.map_or(String::new(), |at| format!(" ({} ago)", age(now.since(at))));
     let names = |ran: bool| {
@@ -237,7 +244,7 @@ mod tests {
         let mut world = World::default();
         world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-        // It ran for seconds only, or not at all: its container was created in any case.
+        // The task ran only for seconds or not at all, but its container was created either way.
         let short = Task {
             image: image("1").into(),
             desired: TaskState::Shutdown,

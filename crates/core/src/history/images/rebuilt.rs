@@ -1,5 +1,7 @@
-//! Images that a node has built again under the same tag. They have no digest, so a service gets such a build by its id, and
-//! everything else then tells the builds apart as it does for digests.
+//! Handles images that are built on a node and then rebuilt under the same tag.
+//!
+//! Such images have no registry digest, so pinnace deploys them by image id. The rest of pinnace can then tell the
+//! builds apart just as it does with digests. Start at `Rebuilt::of`.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +13,7 @@ use crate::reference::{Digest, ImageRef, is_equivalent};
 use crate::swarm::{GroupKey, Node, NodeId, STACK_IMAGE, Service, Task, TaskState, candidates};
 use crate::world::World;
 
-/// Returns whether a service can run only on this node.
+/// True if `node` is the only node that the service's tasks can be placed on.
 pub fn is_bound_to<'a>(node: &NodeId, service: &Service, nodes: impl Iterator<Item = &'a Node>) -> bool {
     matches!(candidates(service, nodes)[..], [only] if only.id == *node)
 }
@@ -29,7 +31,8 @@ fn has_tag(service: &Service, name: &ImageRef) -> bool {
 }
 
 impl Rebuilt {
-    /// Returns the task whose container tells which build a service runs by a tag or an id: the oldest that runs, else the last that ran.
+    /// Returns the task whose container shows which local build a service runs: the oldest running task, or else the
+    /// last task that ran.
     pub fn witness<'a>(service: &Service, name: &ImageRef, tasks: &'a [Task]) -> Option<&'a Task> {
         let own = || {
             tasks.iter().filter(|task| {
@@ -40,9 +43,11 @@ impl Rebuilt {
         running.min_by_key(|task| task.created).or_else(|| own().max_by_key(|task| task.created))
     }
 
-    /// Compares what a node has built under a name with what a service runs by it. `running` is the image of its witness.
-    /// For a service that has an id already, it is the present build, also if that is the same. An image with the layers and the
-    /// configuration of the one that runs is no other build, whatever its id.
+    /// Compares the image that a node has built under `name` with the build that the service runs. `running` is the
+    /// image of the task that `witness` returns.
+    ///
+    /// Returns `None` if no different build is found, unless the service already refers to its image by id. An image
+    /// with the same layers and configuration counts as the same build, even if its id differs.
     pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, running: &RunningBuild) -> Option<Self> {
         let is_same = local.contents.iter().any(|content| running.contents.contains(content));
         let running_id = Digest::parse(service.image()).or_else(|| running.id.clone());
@@ -51,7 +56,8 @@ impl Rebuilt {
         (has_id(service) || replaced_id.is_some()).then(|| Self { name: name.with_tag(), id, replaced_id })
     }
 
-    /// Like [`Self::between`], from what is known; [`Self::queries`] say what is missing.
+    /// Compares the node's local build with the build that the service runs, using the facts known so far.
+    /// [`Self::queries`] returns the query for a missing fact.
     pub(crate) fn of(service: &Service, world: &World, facts: &Facts) -> Option<Self> {
         let name = local_name(service, world)?;
         let witnessed =
@@ -68,7 +74,7 @@ impl Rebuilt {
         Some(query).filter(|query| !is_answered(query, facts))
     }
 
-    /// Returns whether it is known which build a service runs.
+    /// True if the id of the build that the service runs is known.
     pub(crate) fn is_known(service: &Service, world: &World, facts: &Facts) -> bool {
         let witness =
             local_name(service, world).and_then(|name| Self::witness(service, &name, world.tasks(&service.id)));
@@ -81,7 +87,8 @@ impl Rebuilt {
     }
 }
 
-/// Returns the tag under which the connected node may build the image of a service that can run nowhere else.
+/// Returns the tag under which the connected node may rebuild a service's image. Returns `None` if the image has a
+/// digest, or the service can run on other nodes.
 pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     if service.image().contains('@') || !is_bound_here(world, service) {
         return None;
@@ -94,24 +101,25 @@ pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     ImageRef::parse(named.or(service.label(STACK_IMAGE))?).ok().filter(|image| image.digest.is_none() && !image.is_id())
 }
 
-/// Returns whether a change has left a service on the id of a build.
+/// True if the image id in the service's spec was put there by this change.
 pub(in crate::history) fn gave_id(change: &ServiceChange<'_>, service: &Service) -> bool {
     has_id(service) && (change.image.to.image == service.image() || change.image.replaced_id() == Some(service.image()))
 }
 
-/// Returns the id of the build that a service ran by a tag, before it got that of a later one.
+/// Returns the id of the build that a service ran under `tag`, before a change switched the service to the id of a
+/// newer build.
 pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Service, tag: &str) -> Option<&'a str> {
     let mut steps = world.history(group).updates_of(&service.id).map(|change| change.image);
     steps.find(|step| step.from.image == tag || step.to.image == tag)?.replaced_id()
 }
 
-/// Returns the queries for the records that [`ran_by_tag`] goes by.
+/// Returns the queries for the unread records that [`ran_by_tag`] needs.
 pub(crate) fn unread_builds(world: &World, service: &Service) -> BTreeSet<FactQuery> {
     let history = world.history(&GroupKey::of(service));
     if has_id(service) { unread(history, history.unread_changes()) } else { BTreeSet::new() }
 }
 
-/// Returns whether a task ran what its service has now, but by the tag that named that build then.
+/// True if a task ran the service's current build and template, but referred to the build by its tag instead of its id.
 pub(crate) fn ran_by_tag(world: &World, service: &Service, task: &Task) -> bool {
     has_id(service)
         && task.rest.as_deref().is_none_or(|rest| *rest == service.template)

@@ -1,31 +1,29 @@
-//! Where a rollback target is known from.
+//! Names the source of a rollback target, so that users can see how pinnace knows about it.
 
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
 use crate::swarm::ChangeId;
 
-/// The source from which an image of a service is known.
+/// Where pinnace learned about an image that a service can be rolled back to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CandidateSource {
-    /// A change in the journal; holds its id.
+    /// The journal record of the change with this id.
     Change(ChangeId),
     EnginePrevious,
-    /// An old task in the service's task history.
     OldTask,
-    /// An observation of the running image; holds the operator who recorded it.
+    /// An observation of the running image. The text names the operator or source that recorded it.
     Seen(String),
-    /// The release with this number.
     Release(u64),
-    /// The pin in force that covers the service.
+    /// The current pin that applies to the service.
     Pin(PinScope),
     /// The service's current spec.
     Now,
-    /// A tag in the registry; the image never ran here.
+    /// A tag in the registry. The service is not known to have run the image.
     Registry,
 }
 
 impl CandidateSource {
-    /// Returns the word that JSON uses.
+    /// Returns the source's name in JSON output, such as `previous-spec`.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Change(_) => "change",
@@ -43,7 +41,7 @@ impl CandidateSource {
         if let Self::Change(change) = self { Some(change) } else { None }
     }
 
-    /// Describes the source in a phrase, such as "by change …".
+    /// Describes the source in a phrase such as "known from change shop#3".
     pub fn describe(&self, history: &GroupHistory) -> String {
         match self {
             Self::Change(change) => format!("known from change {}", history.name_of(change)),

@@ -1,5 +1,8 @@
-//! The revisions of a service that can be restored: from the spec, the previous spec, the specs of the tasks, and releases. The engine
-//! keeps five tasks for each slot, so a crash loop leaves of those only the one that this process has rescued.
+//! Collects the revisions of a service that can be restored. A *copy* of a revision exists in the current spec, the
+//! previous spec, the spec of a task, or a release.
+//!
+//! Docker keeps five tasks per slot. A crash loop soon pushes out the older tasks, which leaves only the task that this
+//! process has saved in memory.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -10,14 +13,14 @@ use crate::swarm::{GroupKey, PORTS, PartDifference, Service, Task, TemplateParts
 use crate::world::World;
 
 pub(in crate::history) struct RevisionCopy<'a> {
-    /// Without a verdict.
+    /// The revision before it is judged, so its verdict is always `NotKnown`.
     pub revision: Revision,
-    /// The newest first.
+    /// The tasks that have this revision, newest first.
     pub tasks: Vec<&'a Task>,
 }
 
-/// Lists the copies: that of the spec, that of the previous spec if it is another one, and then the others. Empty until the tasks
-/// were read.
+/// Lists a service's restorable revisions: the current spec, then the previous spec if it differs, then the revisions
+/// of tasks and releases. Empty until the tasks have been read.
 pub(super) fn copies<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<RevisionCopy<'a>> {
     let Some(template) = world.template(service).filter(|_| world.knows_history(&service.id)) else {
         return Vec::new();
@@ -41,7 +44,7 @@ pub(super) fn copies<'a>(world: &'a World, group: &GroupKey, service: &Service) 
     all
 }
 
-/// Returns the revision of the spec, and that of the previous spec if it is another one.
+/// Returns the revision of the current spec, followed by the revision of the previous spec if that differs.
 fn of_specs(service: &Service, template: &Arc<TemplateParts>) -> Vec<Revision> {
     let mut present = Revision::new(&service.editable_fields, CandidateSource::Now, template, &service.template);
     let Some(editable_fields) = &service.previous else { return vec![present] };
@@ -65,7 +68,7 @@ fn add_tasks<'a>(world: &'a World, service: &Service, all: &mut Vec<RevisionCopy
     for task in tasks {
         let Some((template, text)) = task.parts.as_ref().zip(task.rest.as_deref()) else { continue };
         let mut matching = all.iter_mut().filter(|copy| copy.revision.is_of(task));
-        // Only its age tells which ports a task has.
+        // A task's spec has no ports, so only its age shows which of two such revisions it belongs to.
         let found = if task.created < service.last_update() { matching.next_back() } else { matching.next() };
         if let Some(copy) = found {
             copy.tasks.push(task);
@@ -76,7 +79,8 @@ fn add_tasks<'a>(world: &'a World, service: &Service, all: &mut Vec<RevisionCopy
     }
 }
 
-/// Adds the revisions that only releases have, and gives those of tasks the ports and labels that they had.
+/// Adds the revisions that exist only in releases. Revisions that are known from tasks get their ports and labels from
+/// a matching release.
 fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Vec<RevisionCopy<'_>>) {
     let releases = world.releases(group);
     let Some(present) = releases.present(&service.name) else { return };
@@ -101,13 +105,13 @@ fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Ve
     }
 }
 
-/// Chooses the copy with which the most tasks of a revision stay.
+/// Counts a revision's running tasks, and selects the copy whose restore would leave the most of them running.
 fn choose_copy(revision: &mut Revision, tasks: &[&Task]) {
     let runs = |task: &&&Task| task.is_up();
     let running: Vec<&&Task> = tasks.iter().filter(runs).collect();
     revision.running = running.len();
     if revision.source != CandidateSource::Now {
-        // The newest come first, and win a draw. A few are enough to choose from.
+        // The newest tasks come first and win a tie. A few tasks are enough to choose from.
         let peers = |task: &Task| {
             running
                 .iter()

@@ -1,4 +1,4 @@
-//! One entry in the past of a service.
+//! Defines one entry in a service's list of deploys, and the kinds of sources that confirm it.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -10,25 +10,26 @@ use crate::reference::apart;
 use crate::swarm::{SpecDifference, Task, UpdateState};
 use crate::time::Time;
 
-/// A write that gave a service another revision or other labels, whoever made it. A restart and a scaling are none.
+/// An update, by any tool, that gave a service another revision or other labels. Restarts and scalings are not deploys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deploy<'a> {
     pub image: &'a str,
     pub(in crate::history) template: Template,
-    /// The image before it; `None` if the write left no trace, so that other deploys may be missing before this one.
+    /// The image before the deploy. `None` if the write left no trace, in which case earlier deploys may be missing
+    /// from the list.
     pub replaced: Option<&'a str>,
-    /// What else it changed that replaces tasks, as far as that is known.
+    /// The known edits besides the image, limited to those that replace tasks.
     pub edits: Vec<SpecDifference>,
     pub at: Time,
-    /// Set if the service is only known to have had it by then.
+    /// True if the exact time is unknown, and the deploy happened at `at` or earlier.
     pub or_earlier: bool,
-    /// When the next deploy came, or else the last sign of this one. `None` for the present one.
+    /// When the next deploy happened, or else when this revision was last seen. `None` for the current deploy.
     pub until: Option<Time>,
-    /// `None` if another tool made it, or if the record is not read.
+    /// The pinnace change that made the deploy. `None` if another tool made it, or the change's record is unread.
     pub change: Option<ServiceChange<'a>>,
-    /// Set if it took the deploy before it back.
+    /// Who rolled back, if this deploy is a rollback of the deploy before it.
     pub rollback: Option<RollbackBy>,
-    /// The last state of its rollout among Docker's events.
+    /// The last state that Docker's events report for the deploy's rollout.
     pub rollout: Option<&'a UpdateState>,
     pub(in crate::history) traces: Vec<Trace>,
     pub(in crate::history) sources: Vec<Source<'a>>,
@@ -37,33 +38,33 @@ pub(crate) struct Deploy<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RollbackBy {
     Pinnace,
-    /// After a failed update, or for `docker service rollback`.
+    /// Docker rolled back after a failed update, or for `docker service rollback`.
     Docker,
 }
 
-/// What is known of the task template of a deploy.
+/// Links a deploy to the copy of its task template, if there is one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::history) enum Template {
     #[default]
     Unknown,
-    /// It is none of those that have a copy.
+    /// The template matches none of the remaining copies.
     Lost,
-    /// The index of its copy. That of the present spec is 0.
+    /// An index into `Past::copies`, where 0 is the current spec.
     Copy(usize),
 }
 
-/// What shows the write itself.
+/// A source that shows the write of a deploy, and not merely that the service had the revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::history) enum Trace {
     Journal,
     Spec,
     LocalLog,
     ImageEvent,
-    /// It may also be that of a restart.
+    /// Docker's event for the start of a rollout, which a plain restart also produces.
     RolloutEvent,
 }
 
-/// What shows that the service had the image.
+/// A source that shows that the service had a deploy's image.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::history) enum Source<'a> {
     Before(ServiceChange<'a>),
@@ -78,7 +79,8 @@ pub(in crate::history) enum Source<'a> {
 }
 
 impl Source<'_> {
-    /// Sorts those first that say most about the editable fields, and of each kind the newest.
+    /// Returns a sort key that puts first the sources that know the editable fields best. Within one kind of source,
+    /// the newest comes first.
     pub fn rank(&self) -> impl Ord {
         match self {
             Self::Before(change) | Self::After(change) => (0, Reverse(change.entry.ticket.seq), Reverse(None)),
@@ -93,12 +95,13 @@ impl Source<'_> {
 }
 
 impl<'a> Deploy<'a> {
-    /// Returns the images before and after it, if they are known to differ.
+    /// Returns the images before and after the deploy, if they are known to differ.
     pub fn images(&self) -> Option<(&'a str, &'a str)> {
         self.replaced.filter(|replaced| *replaced != self.image).map(|replaced| (replaced, self.image))
     }
 
-    /// Returns a copy with what other sources know about its changes.
+    /// Returns a clone of the deploy with the given replaced image and edits, for a caller that knows them from other
+    /// sources.
     pub(in crate::history) fn with_changes(&self, replaced: Option<&'a str>, edits: Vec<SpecDifference>) -> Self {
         Self { replaced, edits, ..self.clone() }
     }
@@ -107,12 +110,12 @@ impl<'a> Deploy<'a> {
         self.tasks().filter_map(|task| task.created).any(|created| created.apart(self.at) <= distance)
     }
 
-    /// Returns whether it is known to have changed what tasks run.
+    /// True if the deploy is known to have changed the image, or another part that replaces tasks.
     pub(crate) fn replaces_tasks(&self) -> bool {
         self.images().is_some() || !self.edits.is_empty()
     }
 
-    /// Returns whether it gave the service another revision, or left no trace that says otherwise.
+    /// True if the deploy gave the service another revision, or left no trace that shows otherwise.
     pub(in crate::history) fn is_new_revision(&self) -> bool {
         self.replaces_tasks() || self.rollback.is_some() || self.replaced.is_none()
     }
@@ -121,7 +124,7 @@ impl<'a> Deploy<'a> {
         self.traces == [Trace::RolloutEvent] && self.edits.is_empty()
     }
 
-    /// Returns whether it is the step of a change that went back, or that way back.
+    /// True if the deploy is a pinnace step that its own change rolled back, or is that rollback.
     pub(in crate::history) fn is_of_undone_change(&self) -> bool {
         self.change.is_some_and(|change| change.state == StepState::RolledBack)
     }
@@ -134,7 +137,8 @@ impl<'a> Deploy<'a> {
         self.sources.iter().filter_map(|source| if let Source::Task(task) = source { Some(*task) } else { None })
     }
 
-    /// Returns the words after "changed" or "deploy"; `lead` stands before edits that came without another image.
+    /// Returns the text that follows "changed" or "deploy", such as "from 1.0 to 1.1", with a leading space. If the
+    /// image did not change, `lead` introduces the list of edits.
     pub fn describe(&self, lead: &str) -> String {
         let edits = describe_edits(&self.edits);
         match self.images().map(|(from, to)| apart(from, to)) {

@@ -1,5 +1,7 @@
-//! The rollback that Docker itself made last in a service, after a failed update or for `docker service rollback`. The engine shows it
-//! until the next write to the service; after that, only its events do.
+//! Describes the last rollback that Docker made in a service, after a failed update or for `docker service rollback`.
+//!
+//! The service's update status shows the rollback until the next write to the service. After that, only Docker's events
+//! do.
 
 use crate::history::{CandidateSource, Revision, describe_edits};
 use crate::journal::ChangeEntry;
@@ -16,16 +18,19 @@ pub struct DockerRollback<'a> {
     service: &'a Service,
     pub by: RollbackOrigin,
     pub at: Option<Time>,
-    /// The image that it took out; `None` if the image stayed, or the engine has forgotten the update's tasks.
+    /// The image that was rolled back. `None` if the image did not change, or Docker has forgotten the tasks of the
+    /// update.
     pub image: Option<&'a str>,
-    /// What else it took out.
+    /// The edits that were rolled back besides the image.
     pub(crate) edits: Vec<SpecDifference>,
-    /// After a rollback of its own the engine has no previous spec, so only a task shows the update.
+    /// The newest task of the failed update. After an automatic rollback Docker keeps no previous spec, so only a task
+    /// shows what the update contained.
     task: Option<&'a Task>,
 }
 
 impl<'a> DockerRollback<'a> {
-    /// `None` also if a change of pinnace asked for it, or if it replaced no task, as after scaling.
+    /// Returns Docker's rollback if it was the service's last update. Returns `None` if pinnace requested the rollback,
+    /// or if a requested rollback replaced no task, as after scaling.
     pub fn of(world: &'a World, group: &GroupKey, service: &'a Service) -> Option<Self> {
         let (by, update) = (service.rollback()?, service.update.as_ref()?);
         let mut found =
@@ -64,7 +69,8 @@ impl<'a> DockerRollback<'a> {
         self.by == RollbackOrigin::Client && (is_previous || revision.source == CandidateSource::EnginePrevious)
     }
 
-    /// Describes it in a clause: `Docker rolled back the failed update (image 1.1, environment DB_URL)`.
+    /// Describes the rollback in a clause such as `Docker rolled back the failed update (image 1.1, environment
+    /// DB_URL)`.
     pub fn describe(&self) -> String {
         let mut parts =
             Vec::from_iter(self.image.map(|image| format!("image {}", apart(image, self.service.image()).0)));
@@ -79,12 +85,12 @@ impl<'a> DockerRollback<'a> {
     }
 }
 
-/// Returns whether a write that replaced no task, such as a scaling, has cleared the engine's account of the last rollout.
+/// True if a write that replaced no task, such as scaling, has cleared the update status of the last rollout.
 pub(crate) fn has_forgotten_rollout(service: &Service) -> bool {
     service.update.is_none() && service.previous.is_some() && !service.has_new_revision()
 }
 
-/// Returns whether a change was taking something back when the service's last update began.
+/// True if the change was rolling something back when the service's last update began.
 fn asked_for_it(entry: &ChangeEntry, service: &Service) -> bool {
     if !service.last_update().is_some_and(|at| entry.ticket.was_open_at(at)) {
         return false;

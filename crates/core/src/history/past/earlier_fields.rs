@@ -1,4 +1,4 @@
-//! The editable fields of a service at the time of an earlier change, worked out backwards from its present spec.
+//! Reconstructs a service's editable fields as of an earlier change, by undoing the later changes on the current spec.
 
 use serde_json::Value;
 
@@ -28,12 +28,13 @@ fn without_later_changes(history: &GroupHistory, service: &Service, change: &Ser
     fields
 }
 
-/// Returns the fields with a step's edits reverted.
+/// Returns the fields `now` with a step's edits reverted and the image set to `image`. Edits marked as `kept` stay
+/// applied.
 pub(in crate::history) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
     edited(now, edits, image, |edit| if edit.kept { edit.after.as_ref() } else { edit.before.as_ref() })
 }
 
-/// Returns the fields with a step's edits applied.
+/// Returns the fields `now` with a step's edits applied and the image set to `image`.
 pub(crate) fn redone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
     edited(now, edits, image, |edit| edit.after.as_ref())
 }
@@ -52,7 +53,7 @@ fn edited(
         } else if let Some(update) = editable_fields.update.as_mut().filter(|update| update.path == edit.path) {
             update.value = value;
         } else if edit.path.starts_with(PLACEMENT) {
-            // If the edit created the parent object, the parent exists now: address the field in it.
+            // If the edit created the parent object, that object exists by now, so address the field inside it.
             let inside = value.as_ref().and_then(|value| value.get("Platforms")).cloned();
             editable_fields.platforms = match inside {
                 Some(list) => SpecField { path: PLATFORMS.to_owned(), value: Some(list), alone: true },

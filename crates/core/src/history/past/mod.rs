@@ -1,5 +1,23 @@
-//! The past of a service: one list of its deploys, from the journal, Docker's events, this machine's log, the previous spec, tasks,
-//! recordings and releases. It says what happened; how a deploy fared is for `evidence` to say.
+//! Reconstructs the list of a service's deploys, newest first. This module finds out what happened, and `evidence`
+//! judges whether each deploy worked.
+//!
+//! Each deploy has a *revision*: a task template with its image. Core knows a revision as a list of *parts*, such as
+//! one environment variable, without their values. The values are read from Docker's copies or from a release only when
+//! a rollback step runs (`docker/restore.rs` in the engine crate). The engine's client holds on to a copy that a crash
+//! loop would push out of the task history.
+//!
+//! No single source knows every deploy, so two kinds of *signs* are merged:
+//!
+//! - A *write* shows that one revision replaced another. Writes come from the journal, Docker's events, the local log
+//!   and the previous spec.
+//! - A *sighting* shows that the service had a revision at some time. Sightings come from tasks, recorded external
+//!   deploys and releases.
+//!
+//! Signs of the same deploy become one entry.
+//!
+//! Start at `Past::of`. `copies.rs` collects the restorable revisions, `signs.rs` reads the sources, and `order.rs`
+//! merges the signs. `queries.rs` lists what must be read first. `docker_rollback.rs` describes Docker's own last
+//! rollback, and `earlier_fields.rs` reconstructs spec fields as of an earlier change.
 
 pub(super) mod candidate_source;
 mod copies;
@@ -29,13 +47,13 @@ pub(crate) struct Past<'a> {
     pub(super) world: &'a World,
     pub(super) group: GroupKey,
     pub(super) service: &'a Service,
-    /// The newest first. The first one brought the present spec.
+    /// Sorted newest first, and never empty. The first deploy produced the current spec.
     pub deploys: Vec<Deploy<'a>>,
     pub(super) copies: Vec<RevisionCopy<'a>>,
 }
 
 impl<'a> Past<'a> {
-    /// Builds it from what was read so far.
+    /// Reconstructs a service's deploys from the data read so far. `past_queries` returns what is still missing.
     pub fn of(world: &'a World, service: &'a Service) -> Self {
         let group = GroupKey::of(service);
         let copies = copies::copies(world, &group, service);
@@ -47,30 +65,31 @@ impl<'a> Past<'a> {
         self.world.history(&self.group)
     }
 
-    /// Iterates over each deploy with the one before it.
+    /// Iterates over pairs of a deploy and the deploy before it, newest first.
     pub(super) fn pairs(&self) -> impl Iterator<Item = (&Deploy<'a>, &Deploy<'a>)> {
         self.deploys.iter().zip(&self.deploys[1..])
     }
 
-    /// Returns the revision of a deploy if it has a copy, without a verdict.
+    /// Returns a deploy's revision without a verdict, or `None` if no copy of the revision is left.
     pub(super) fn copy_of(&self, deploy: &Deploy<'_>) -> Option<&Revision> {
         if let Template::Copy(at) = deploy.template { Some(&self.copies[at].revision) } else { None }
     }
 
-    /// Returns the revision that the service had before it last got this one, as far as there are copies.
+    /// Returns the revision that the service had before it last got `revision`. Deploys without a copy are skipped.
     pub(super) fn revision_before(&self, revision: &Revision) -> Option<&Revision> {
         let id = revision.id();
         let copies = self.deploys.iter().filter_map(|deploy| self.copy_of(deploy));
         copies.skip_while(|copy| copy.id() != id).find(|copy| copy.id() != id)
     }
 
-    /// Returns whether a deploy has changed a part besides the image, or may have, since its copies are gone.
+    /// True if the deploy changed this spec part, or if that cannot be ruled out because the copies are gone.
     pub(crate) fn may_have_changed(&self, deploy: &Deploy<'_>, part: &PartKey) -> bool {
         let copies = self.copy_of(deploy).and_then(|after| Some((self.revision_before(after)?, after)));
         copies.is_none_or(|(before, after)| before.differences(after).iter().any(|changed| changed.key == part))
     }
 
-    /// Returns the newest deploy after a change that still stands; `None` if the service has what that change left.
+    /// Returns the newest deploy that came after `change` and has not been rolled back. Returns `None` if the service
+    /// still has what `change` left.
     pub(crate) fn standing_after(&self, change: &ChangeId) -> Option<&Deploy<'a>> {
         let is_of_change = |deploy: &Deploy<'_>| deploy.change.is_some_and(|own| own.entry.ticket.change == *change);
         let later = &self.deploys[..self.deploys.iter().position(is_of_change)?];
@@ -79,7 +98,8 @@ impl<'a> Past<'a> {
             .find(|deploy| deploy.replaces_tasks() && deploy.rollback.is_none() && self.rollback_of(deploy).is_none())
     }
 
-    /// Returns the last deploy that replaced the tasks; `None` if it left no trace, or if Docker's own rollback came after it.
+    /// Returns the last deploy that replaced the tasks. Returns `None` if its write left no trace, or if Docker's own
+    /// rollback came after it.
     pub fn last_deploy(&self) -> Option<&Deploy<'a>> {
         if self.service.rollback().is_some() && !self.service.has_new_revision() {
             return None;
@@ -92,18 +112,18 @@ impl<'a> Past<'a> {
         self.deploys.iter().find(|deploy| deploy.tasks().any(|own| own.id == task.id))
     }
 
-    /// Returns whether a task is of the deploy that the present one replaced.
+    /// True if the task belongs to the deploy just before the current one.
     pub(crate) fn is_of_deploy_before(&self, task: &Task) -> bool {
         self.deploys.get(1).is_some_and(|before| before.tasks().any(|own| own.id == task.id))
     }
 
-    /// Returns the deploy since which the service has its image.
+    /// Returns the deploy that introduced the service's current image.
     pub(crate) fn arrival_of_image(&self) -> &Deploy<'a> {
         let with_image = self.deploys.iter().take_while(|deploy| same(deploy.image, self.service.image()));
         with_image.last().unwrap_or(&self.deploys[0])
     }
 
-    /// Lists the newest deploy of each image, the present one first.
+    /// Lists the newest deploy of each distinct image, starting with the current image.
     pub fn images(&self) -> Vec<&Deploy<'a>> {
         let mut all: Vec<&Deploy<'a>> = Vec::new();
         for deploy in &self.deploys {
@@ -114,19 +134,21 @@ impl<'a> Past<'a> {
         all
     }
 
-    /// Returns whether the last deploy took something back, whoever made it.
+    /// True if the last deploy was a rollback, whether by pinnace or by Docker.
     pub(crate) fn has_gone_back(&self) -> bool {
         self.service.rollback().is_some() || self.deploys[0].rollback.is_some()
     }
 
-    /// Returns whether the service is back on the revision that a deploy replaced, whether by a rollback or by another deploy.
+    /// True if the service is back on the revision that `deploy` replaced, whether through a rollback or another
+    /// deploy.
     pub(crate) fn has_returned_from(&self, deploy: &Deploy<'_>) -> bool {
         let present = &self.deploys[0];
         let replaced = self.pairs().find(|(own, _)| std::ptr::eq(*own, deploy)).map(|(_, before)| before);
         replaced.is_some_and(|before| same(before.image, present.image) && before.template == present.template)
     }
 
-    /// Returns what a deploy changed besides the image. If its write left no trace, the copies on both sides of it still show that.
+    /// Returns what a deploy changed besides the image. If the deploy lists no edits, the copies from before and after
+    /// it are compared.
     pub(crate) fn edits_of(&self, deploy: &Deploy<'_>) -> Vec<SpecDifference> {
         let replaced =
             self.pairs().find(|(own, _)| std::ptr::eq(*own, deploy)).and_then(|(_, before)| self.copy_of(before));
@@ -136,13 +158,13 @@ impl<'a> Past<'a> {
         }
     }
 
-    /// Returns the rollback that ended a deploy.
+    /// Returns the rollback that directly followed `deploy`, if there was one.
     pub(super) fn rollback_of(&self, deploy: &Deploy<'_>) -> Option<&Deploy<'a>> {
         let (next, _) = self.pairs().find(|(_, before)| std::ptr::eq(*before, deploy))?;
         (next.rollback.is_some() && next.replaced.is_some()).then_some(next)
     }
 
-    /// Returns whether the rollbacks that still stand have replaced an image, so that a change to it takes them back.
+    /// True if a rollback that is still in effect replaced `image`, so deploying the image would undo that rollback.
     pub(crate) fn would_undo_rollback(&self, image: &str) -> bool {
         for (deploy, before) in self.pairs() {
             if deploy.is_of_undone_change() || same(deploy.image, before.image) {

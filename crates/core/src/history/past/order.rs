@@ -1,5 +1,7 @@
-//! Puts the signs of a service's past into one order. A *write* says that one revision replaced another, and a *sighting* that the
-//! service had a revision at some time. Signs of the same deploy become one entry.
+//! Merges the signs of a service's past into one chronological list of deploys.
+//!
+//! A *write* shows that one revision replaced another. A *sighting* shows that the service had a revision at some time.
+//! Signs of the same deploy become one entry. Start at `Order::finish`.
 
 use std::time::Duration;
 
@@ -11,17 +13,17 @@ use crate::time::Time;
 use crate::timeline::limits::WRITE_TOLERANCE;
 
 pub(super) const NEVER: Time = Time(i64::MAX);
-/// By how much an event may seem to precede the write that it tells of.
+/// How much earlier a Docker event may be dated than the write that it reports.
 pub(in crate::history) const ROUNDING: Duration = Duration::from_millis(500);
 
-/// A deploy while the list is built.
+/// A deploy with the extra data that is needed while the list is being built.
 #[derive(Default)]
 pub(super) struct Entry<'a> {
     pub deploy: Deploy<'a>,
-    /// It happened between these times.
+    /// The deploy happened between `earliest` and `latest`.
     pub earliest: Time,
     pub latest: Time,
-    /// What its write says about the deploy before it.
+    /// The task template of the preceding deploy, according to this deploy's write.
     pub replaced_template: Template,
     pub replaced_sources: Vec<Source<'a>>,
 }
@@ -62,7 +64,7 @@ impl<'a> Entry<'a> {
     fn is_same_write(&self, write: &Self) -> bool {
         let has_same_origin = match (self.deploy.replaced, write.deploy.replaced) {
             (Some(own), Some(other)) => same(own, other),
-            // After its own rollback, Docker may not say what it took out.
+            // After an automatic rollback, Docker may not show which image it replaced.
             _ => self.deploy.rollback.is_some(),
         };
         let is_same_time = self.earliest <= write.latest && write.earliest <= self.latest;
@@ -92,7 +94,7 @@ impl<'a> Entry<'a> {
     }
 
     fn add_sighting(&mut self, sighting: &Sighting<'a>) {
-        // The journal only knows when the whole change began.
+        // The journal only dates the start of the whole change, so the first task is more precise.
         let is_first_task_of_change = self.deploy.traces == [Trace::Journal]
             && self.deploy.rollback.is_none()
             && matches!(sighting.source, Source::Task(_))
@@ -106,16 +108,17 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// The entries, the oldest first.
+/// The list of deploys under construction, oldest first.
 pub(super) struct Order<'a>(pub Vec<Entry<'a>>);
 
 impl<'a> Order<'a> {
-    /// The writes of one source have to come newest first.
+    /// Inserts a write, or merges it into the entry for the same deploy. The writes of one source must be added newest
+    /// first.
     pub(crate) fn add_write(&mut self, write: Entry<'a>) {
         let place = self.0.partition_point(|entry| entry.deploy.at <= write.deploy.at);
         let known = (0..self.0.len()).rev().find(|at| {
             let entry = &self.0[*at];
-            // A write without a time can only be the one beside it.
+            // A write without an exact time can only match a neighbouring entry.
             let is_dated = !entry.deploy.or_earlier && !write.deploy.or_earlier;
             let was_replaced = self.0.get(at + 1).is_some_and(|next| next.deploy.at < write.deploy.at);
             (is_dated || *at == place || at + 1 == place) && !was_replaced && entry.is_same_write(&write)
@@ -126,7 +129,7 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// Returns the deploy whose rollout began then, in this state.
+    /// Returns the index of the deploy that matches a rollout that started at `at` in this state.
     pub(crate) fn find_rollout(&self, at: Time, state: &UpdateState) -> Option<usize> {
         self.0.iter().position(|entry| {
             let is_by_docker = entry.deploy.rollback == Some(RollbackBy::Docker);
@@ -136,7 +139,7 @@ impl<'a> Order<'a> {
         })
     }
 
-    /// Adds the start of a rollout that kept the image.
+    /// Inserts a deploy for a rollout that kept the image, and returns its index.
     pub(crate) fn add_rollout(&mut self, at: Time, present_image: &'a str) -> usize {
         let place = self.0.partition_point(|entry| entry.deploy.at <= at);
         let before = self.0[..place].last().map(|entry| entry.deploy.image);
@@ -154,7 +157,8 @@ impl<'a> Order<'a> {
         deploy.rollout = Some(state);
     }
 
-    /// Adds the sightings, and returns the deploys, the newest first. `end` is a write that would replace the present spec.
+    /// Adds the sightings and returns the deploys, newest first. `end` is a placeholder write that replaces the current
+    /// spec, and is not returned.
     pub fn finish(
         mut self,
         end: Entry<'a>,
@@ -216,7 +220,7 @@ impl<'a> Order<'a> {
             |at: &usize| self.0[*at].earliest <= sighting.at && self.0[*at].may_have(sighting.image, sighting.template);
         let mut known = place.checked_sub(1).filter(was_deployed);
         known = known.or_else(|| (0..end).filter(was_deployed).find(|at| sighting.at <= self.0[at + 1].latest));
-        // A release may be stored with what worked before a service failed.
+        // A release may be stored later, with the spec that worked before the service failed.
         if matches!(sighting.source, Source::Release(..)) {
             known = known.or_else(|| (0..end).rfind(was_deployed));
         }
@@ -228,7 +232,7 @@ impl<'a> Order<'a> {
     }
 }
 
-/// Works out what two deploys that follow each other say about each other.
+/// Fills in what follows from two consecutive deploys: when `before` ended, and what `deploy` changed.
 fn link<'a>(before: &mut Deploy<'a>, deploy: &mut Deploy<'a>, copies: &[RevisionCopy<'_>]) {
     let is_dated = deploy.replaced.is_some() || !deploy.traces.is_empty();
     before.until = Some(if is_dated { deploy.at } else { last_sign(before).min(deploy.at) });

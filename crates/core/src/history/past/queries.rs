@@ -1,4 +1,4 @@
-//! What has to be read before the past of a service is complete.
+//! Lists the queries that must be answered before a service's list of deploys is complete.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::swarm::{GroupKey, Service};
 use crate::timeline::Run;
 use crate::world::World;
 
-/// The maximum number of changes that are searched.
+/// The maximum number of a group's changes whose records are read to find a service's deploys.
 pub const CHANGES: usize = 50;
 
 pub(crate) fn past_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
@@ -26,7 +26,8 @@ pub(in crate::history) fn task_query(world: &World, service: &Service) -> Option
     (!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
 }
 
-/// Returns the queries for the sources that matter only if journal, tasks and previous spec leave a doubt.
+/// Returns the queries for releases, external deploys and Docker's events. These matter only if the journal, the tasks
+/// and the previous spec are inconclusive.
 pub(in crate::history) fn further_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::from_iter(world.release_query(group));
     if !world.history(group).knows_sightings() {
@@ -38,14 +39,16 @@ pub(in crate::history) fn further_queries(world: &World, group: &GroupKey, servi
     wants
 }
 
-/// Docker's events may excuse failures, or know the image of a previous spec that was overwritten.
+/// True if Docker's events are worth reading. They may excuse failed tasks, or show the image of an overwritten
+/// previous spec.
 fn needs_events(world: &World, service: &Service) -> bool {
     let is_overwritten = service.previous.is_some() && !service.has_new_revision();
     let may_explain_failures = is_overwritten || world.used_by(service).next().is_some();
     service.has_scheduler() || (may_explain_failures && world.timeline(service).runs.iter().any(Run::has_failed))
 }
 
-/// Returns the queries for the records of these changes that were not read yet.
+/// Returns queries for the unread records among `entries`. Records that are known to be missing or unreadable are
+/// skipped.
 pub(crate) fn unread<'a>(
     history: &GroupHistory,
     entries: impl Iterator<Item = &'a ChangeEntry>,

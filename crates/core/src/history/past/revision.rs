@@ -1,5 +1,7 @@
-//! A revision: a task template with its image. Replicas, force counter, policies and labels make no other revision. Ports do, because
-//! the engine replaces the tasks for them.
+//! Defines a *revision*: a service's task template with its image.
+//!
+//! Changing the replicas, the force counter, the policies or the service labels does not create a new revision.
+//! Changing the ports does, because Docker then replaces the tasks.
 
 use std::sync::Arc;
 
@@ -15,41 +17,43 @@ use crate::text::name_list::join_parts;
 use crate::time::Time;
 use crate::timeline::RunVerdict;
 
-/// What the id of a revision starts with, so that it is not taken for a tag or a change.
+/// The prefix that keeps a revision id from being mistaken for a tag or a change id.
 pub(in crate::history) const ID_PREFIX: &str = "rev-";
-/// The number of hexadecimal digits in the id of a revision.
+/// The number of hexadecimal digits after the prefix of a revision id.
 pub(in crate::history) const ID_DIGITS: usize = 8;
 
-/// Returns whether a text has the form of a revision's id.
+/// True if the text has the form of a revision id, such as `rev-1f2e3d4c`.
 pub(crate) fn is_revision_id(text: &str) -> bool {
     text.strip_prefix(ID_PREFIX)
         .is_some_and(|hex| hex.len() == ID_DIGITS && hex.bytes().all(|digit| digit.is_ascii_hexdigit()))
 }
 
-/// A revision, as in the copy that a rollback would restore.
+/// A task template with its image, in the form that a rollback would restore.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Revision {
     /// The image, the platforms and the force counter.
     pub editable_fields: EditableFields,
     pub source: CandidateSource,
-    /// A run that is only likely counts: revisions are restored in outages.
+    /// Whether the revision worked. A likely success counts as `Ran`, because revisions are restored during outages.
     pub verdict: RunVerdict,
     pub(crate) is_proven: bool,
-    /// Set if a node could not get its image after its last run.
+    /// True if a node failed to pull the image after the revision last ran.
     pub(in crate::history) lacked_image: bool,
-    /// Set if the last update was a rollback by Docker that took it out.
+    /// True if the service's last update was a Docker rollback that replaced this revision.
     pub(crate) is_rolled_back: bool,
-    /// The time at which the service last had it.
+    /// When the service last had this revision. `None` for the current revision, or if unknown.
     pub last: Option<Time>,
     pub(crate) template: Arc<TemplateParts>,
-    /// The hash of the template's text.
+    /// The hash of the task template's text, by which tasks and recorded deploys are matched to the revision.
     pub(crate) text: UntouchedHash,
-    /// `None` if they are unknown, or not known to differ between the two specs.
+    /// The spec parts outside the task template, such as ports and labels. `None` if they are unknown, or not known to
+    /// differ between the current and the previous spec.
     pub(crate) outer: Option<OuterParts>,
-    /// The number of its tasks that run.
+    /// The number of running tasks that have this revision.
     pub(crate) running: usize,
-    /// Unset if only slots that no longer take tasks have it, such as that of a drained node: it may be months old.
+    /// False if the revision survives only in slots that no longer get tasks, such as on a drained node. Such a
+    /// revision may be months old.
     pub(in crate::history) is_recent: bool,
 }
 
@@ -76,10 +80,11 @@ impl Revision {
         }
     }
 
-    /// Returns the id by which an operator names it: a hash of its whole template.
+    /// Returns the id that operators use to select the revision, such as `rev-1f2e3d4c`. It is a hash of the whole
+    /// template and the image.
     pub fn id(&self) -> String {
         let ports = self.outer.iter().flat_map(|outer| &outer.parts).filter(|part| part.key.path == PORTS);
-        // Only a whole earlier spec can have other ports with the same template.
+        // Only a complete earlier spec can have the same template with different ports.
         let ports =
             ports.filter(|_| matches!(self.source, CandidateSource::EnginePrevious | CandidateSource::Release(_)));
         let hash = PartsHash::of(self.template.parts.iter().chain(ports));
@@ -89,7 +94,7 @@ impl Revision {
         )
     }
 
-    /// Lists the parts, besides the image, in which another revision differs.
+    /// Lists the spec parts, besides the image, that differ between this revision and `to`.
     pub(crate) fn differences<'a>(&'a self, to: &'a Self) -> Vec<PartDifference<'a>> {
         let mut all = part_differences(&self.template.parts, &to.template.parts);
         if let (Some(from), Some(to)) = (&self.outer, &to.outer) {
@@ -98,12 +103,13 @@ impl Revision {
         all
     }
 
-    /// Returns whether another revision differs in more than the image.
+    /// True if the two revisions differ in anything besides the image.
     pub fn has_other_parts(&self, other: &Self) -> bool {
         !self.differences(other).is_empty()
     }
 
-    /// Describes the step to another revision: `image 1.0.0 → 1.1.0 · environment DB_URL · secret db_pw_v2 → v3`.
+    /// Describes what changes from this revision to `to`, such as
+    /// `image 1.0.0 → 1.1.0 · environment DB_URL · secret db_pw_v2 → v3`.
     pub(crate) fn describe_change(&self, to: &Self) -> String {
         let (old, new) = apart(&self.editable_fields.image, &to.editable_fields.image);
         let image = (!same(&self.editable_fields.image, &to.editable_fields.image))
@@ -112,7 +118,8 @@ impl Revision {
         join_parts(words.iter().map(|(word, name)| (word.as_str(), name.as_str())))
     }
 
-    /// Returns the names of the parts, besides the image, in which another revision differs: `DB_URL`, `command`.
+    /// Returns the names of the spec parts, besides the image, in which the two revisions differ, such as `DB_URL` or
+    /// `command`.
     pub fn part_names(&self, other: &Self) -> Vec<String> {
         let name = |part: &PartDifference<'_>| match (part_words(part), part.from.and_then(|part| part.referred_name()))
         {
@@ -125,7 +132,8 @@ impl Revision {
         names
     }
 
-    /// Returns the hashes by which its copy is found again.
+    /// Returns the hashes by which the revision's copy can be found again later. `with_outer` includes the ports and
+    /// labels.
     pub(crate) fn copy(&self, with_outer: bool) -> SpecCopy {
         SpecCopy {
             template: PartsHash::of(&self.template.parts),
@@ -134,19 +142,19 @@ impl Revision {
         }
     }
 
-    /// Returns whether it has this image and these parts.
+    /// True if the revision has this image and the spec parts that `copy` identifies.
     pub(crate) fn is(&self, image: &str, copy: &SpecCopy) -> bool {
         let own = self.copy(copy.outer.is_some());
         same(image, &self.editable_fields.image)
             && (own.template, own.outer) == (copy.template.clone(), copy.outer.clone())
     }
 
-    /// Returns whether a console or `pinnace record` observed this revision.
+    /// True if the external deploy `seen` recorded this revision.
     pub(in crate::history) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
         seen.template.as_ref() == Some(&self.text) && same(&seen.editable_fields.image, &self.editable_fields.image)
     }
 
-    /// Returns whether a spec has this revision, as far as its ports are known.
+    /// True if `spec` has this revision. Ports are compared only if the revision's ports are known.
     pub(in crate::history) fn is_in(&self, spec: &SpecOutline) -> bool {
         fn ports(outer: &OuterParts) -> Option<&SpecPart> {
             outer.parts.iter().find(|part| part.key.path == PORTS)
@@ -162,7 +170,7 @@ impl Revision {
             && (task.rest.as_deref() == Some(&self.text) || has_parts())
     }
 
-    /// Takes its copy from a task, unless it has the same already.
+    /// Switches the revision to the copy in a task's spec, unless the two copies are identical.
     pub(super) fn copy_from(&mut self, task: &Task) {
         let Some((template, text)) = task.parts.as_ref().zip(task.rest.as_deref()) else { return };
         let is_same = *text == self.text

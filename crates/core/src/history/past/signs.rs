@@ -1,4 +1,4 @@
-//! Reads the signs of a service's past from each source.
+//! Reads the writes and sightings of a service from each source, for `order.rs` to merge. Start at `Signs::deploys`.
 
 use super::copies::RevisionCopy;
 use super::deploy::{Deploy, RollbackBy, Source, Template, Trace};
@@ -21,7 +21,7 @@ pub(super) struct Signs<'a, 'c> {
 }
 
 impl<'a> Signs<'a, '_> {
-    /// Returns the deploys, the newest first.
+    /// Merges all sources into the service's deploys, newest first.
     pub fn deploys(&self) -> Vec<Deploy<'a>> {
         let Self { world, service, .. } = *self;
         let mut order = Order(self.of_journal());
@@ -41,7 +41,7 @@ impl<'a> Signs<'a, '_> {
         };
         let mut deploys = order.finish(end, self.sightings(), self.copies);
 
-        // Another tag may name the same build.
+        // Use the spec's own reference, because a source may know the same build by another tag.
         deploys[0].image = service.image();
         if let ([first], None, None, Some(created)) =
             (&mut deploys[..], &service.previous, &service.update, service.created)
@@ -69,7 +69,7 @@ impl<'a> Signs<'a, '_> {
         }
     }
 
-    /// The numbers of the changes give their order.
+    /// Returns the writes that pinnace's changes made, oldest first. They are ordered by change number, not by time.
     fn of_journal(&self) -> Vec<Entry<'a>> {
         let mut entries = Vec::new();
         for change in self.world.history(self.group).updates_of(&self.service.id) {
@@ -111,7 +111,7 @@ impl<'a> Signs<'a, '_> {
         entry
     }
 
-    /// Returns the write with which a change took its own step back.
+    /// Returns the write with which a change rolled back its own step.
     fn undoing(&self, change: ServiceChange<'a>) -> Entry<'a> {
         let mut entry = self.of_change(change);
         entry.deploy.image = &change.image.from.image;
@@ -123,7 +123,8 @@ impl<'a> Signs<'a, '_> {
         entry
     }
 
-    /// Returns the last write, if it was a deploy. Any write overwrites the previous spec.
+    /// Returns the service's last write if it was a deploy. Every write overwrites the previous spec, so the spec shows
+    /// no earlier writes.
     fn of_spec(&self) -> Option<Entry<'a>> {
         let service = self.service;
         let rollback = DockerRollback::of(self.world, self.group, service);
@@ -137,7 +138,7 @@ impl<'a> Signs<'a, '_> {
             ..Deploy::default()
         };
         if let Some(rollback) = rollback.filter(|rollback| rollback.by == RollbackOrigin::Engine) {
-            // Docker keeps the start of the update that failed, and no previous spec.
+            // After an automatic rollback, Docker keeps the start time of the failed update, but no previous spec.
             deploy.replaced = rollback.image.or((!rollback.edits.is_empty()).then(|| service.image()));
             let mut entry = Entry::new(deploy);
             entry.deploy.at = service.update.as_ref()?.completed.or(service.updated)?;
@@ -182,7 +183,7 @@ impl<'a> Signs<'a, '_> {
                 deploy.replaced = Some(image);
                 deploy.edits = replacing_tasks(edits);
             }
-            // The time is that of its end.
+            // The event is dated at the end of the rollback.
             ExternalEventKind::EngineRolledBack { to, .. } => {
                 deploy.image = to;
                 deploy.rollback = Some(RollbackBy::Docker);
@@ -225,7 +226,8 @@ impl<'a> Signs<'a, '_> {
         }
     }
 
-    /// Returns whether the journal or the previous spec would show it if a rollout that began then had been a deploy.
+    /// True if a rollout that started at `began` needs no entry of its own, because the journal or the previous spec
+    /// would show it if it had been a deploy.
     fn is_no_deploy(&self, began: Time) -> bool {
         let is_last_write = self.service.rollback().is_none() && Some(began.after(SLACK)) >= self.service.last_update();
         is_last_write || self.world.history(self.group).newest_first().any(|entry| entry.ticket.was_open_at(began))
@@ -255,7 +257,7 @@ impl<'a> Signs<'a, '_> {
             add(&spec.editable_fields.image, template, release.reached, Source::Release(release, spec));
         }
 
-        // Whatever a clock says, no other revision came after the last write.
+        // No other revision can have come after the last write, even if a clock claims so.
         let last_write = if service.has_new_revision() { service.last_update() } else { service.updated };
         for sighting in &mut all {
             let is_present = matches!(sighting.template, Template::Unknown | Template::Copy(0));

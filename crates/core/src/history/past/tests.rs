@@ -1,4 +1,4 @@
-//! The order of deploys, and the stories that the rules over it are tested with too.
+//! Tests the order of deploys. The `story` helper is shared with the tests of the rules that build on that order.
 
 use super::*;
 use crate::history::targets::candidates::tests::{HistorySample, at, pinned};
@@ -12,10 +12,10 @@ pub fn tag(image: &str) -> &str {
     without_digest(image).trim_start_matches("r/web:")
 }
 
-/// Plays deploys that are five hours apart, such as `1 ran, tool 2 paused, pin 3`.
+/// Simulates deploys five hours apart from a description such as `1 ran, tool 2 paused, pin 3`.
 ///
-/// The author is `tool`, `pin`, `rollback` or `undone` (a change that went back); `restart` overwrites the previous spec. `ran` and
-/// `crashed` leave a task. Any other word is how the rollout ended, in Docker's events.
+/// The author is `tool`, `pin`, `rollback` or `undone` (a change that was rolled back), and `restart` overwrites the
+/// previous spec. `ran` and `crashed` leave a task. Any other word is the rollout's final state in Docker's events.
 pub(crate) fn story(told: &str) -> HistorySample {
     let mut sample = HistorySample::of(&pinned(told.split([' ', ',']).next().unwrap()));
     sample.service.created = Some(at(100));
@@ -75,7 +75,8 @@ pub(crate) fn story(told: &str) -> HistorySample {
 
 #[test]
 fn each_deploy_stands_once_whatever_knows_of_it() {
-    // The oldest first. `?` marks a deploy that left no trace, `#` one of pinnace, and `!` a rollback.
+    // Deploys are listed oldest first. `?` marks a deploy that left no trace, `#` a deploy by pinnace, and `!` a
+    // rollback.
     for (told, expected) in [
         ("1", "1"),
         ("1 ran, tool 2", "1? 2"),

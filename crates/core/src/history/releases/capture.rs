@@ -1,4 +1,5 @@
-//! How the services of a group stand at a moment when it may become a release.
+//! Takes a *capture*: a snapshot of how well a group's services work, from which pinnace decides whether to store a
+//! release.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,7 @@ use crate::world::World;
 pub struct Capture {
     pub group: GroupKey,
     pub services: BTreeMap<String, CapturedService>,
-    /// Unset if it must not become a release.
+    /// False if the capture only reports crash loops, and must not become a release.
     pub(super) is_at_rest: bool,
 }
 
@@ -21,9 +22,9 @@ pub struct Capture {
 pub struct CapturedService {
     pub(super) revision: u64,
     pub workload: Workload,
-    /// `None` while it is too early to tell.
+    /// Whether the service's spec works. `None` if it is too early to tell.
     pub(super) standing: Option<SpecStanding>,
-    /// Set if it is in a crash loop that no node and no other service explains.
+    /// True if the service is in a crash loop that no node or other service explains.
     pub(super) crashes: bool,
 }
 
@@ -38,13 +39,15 @@ impl CapturedService {
 }
 
 impl Capture {
-    /// Judges a group. A server has to be up since `since`, unless the caller has `watched` it work and pass its probe. During a change,
-    /// a rollout or a hold, only crash loops count.
+    /// Assesses a group's services. A long-running service counts as working if it has been up since `since`, or if the
+    /// caller has `watched` it work and pass its probe. During a change, a rollout or a hold, only crash loops are
+    /// captured.
     pub fn of(world: &World, group: &GroupKey, since: Time, watched: &BTreeSet<String>) -> Option<Self> {
         Self::at_rest(world, group, since, watched).or_else(|| Self::of_crashes(world, group))
     }
 
-    /// Judges only which services crash, which makes no release; `None` if none does.
+    /// Captures only which services are in a crash loop, so the result never becomes a release. Returns `None` if no
+    /// service is crashing.
     pub fn of_crashes(world: &World, group: &GroupKey) -> Option<Self> {
         let mut services = BTreeMap::new();
         for service in world.members(group) {
@@ -83,7 +86,7 @@ impl Capture {
         Some(Self { group: group.clone(), services, is_at_rest: true })
     }
 
-    /// Returns whether these are the specs that were judged.
+    /// True if `services` are exactly the captured services, with unchanged specs.
     pub fn is_about<'a>(&self, mut services: impl ExactSizeIterator<Item = &'a Service>) -> bool {
         services.len() == self.services.len()
             && services

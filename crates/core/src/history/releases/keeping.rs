@@ -1,4 +1,4 @@
-//! Whether a capture is a new release, and which releases may go.
+//! Decides whether a capture becomes a new release, and which old releases can be removed.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +7,13 @@ use crate::journal::{CrashMark, GroupReleases, Release, ReleaseFault, SpecStandi
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Keeping {
-    /// Nothing is known to work yet.
+    /// There is nothing to store, because the group is not known to work yet.
     Nothing,
-    /// This release is the last one, and has all that works.
+    /// The latest release, which has this number, already covers everything that works.
     Unchanged(u64),
-    /// The group is back at this earlier release.
+    /// The group has returned to the earlier release with this number.
     Returned(u64),
-    /// A new release, with the standing of each present spec.
+    /// A new release is needed. The list has the standing of each spec in `GroupReleases::present`.
     New(Vec<SpecStanding>),
 }
 
@@ -21,7 +21,7 @@ impl Keeping {
     pub fn decide(capture: &Capture, releases: &GroupReleases) -> Self {
         let mut standings = Vec::new();
         for spec in &releases.present {
-            // An outage does not undo that a spec has worked.
+            // A spec that has worked before still counts as working during an outage.
             let has_worked = releases.proves(&spec.name);
             let now = capture.services.get(&spec.name).and_then(|service| service.standing);
             let Some(standing) = has_worked.then_some(SpecStanding::Worked).or(now) else { return Self::Nothing };
@@ -38,13 +38,15 @@ impl Keeping {
         if let Some(last) = releases.kept.first().filter(|last| covers(last)) {
             return Self::Unchanged(last.number);
         }
-        // Where a service fails, an earlier release with another spec of it must not become its last good one.
+        // Require exactly the current specs. Otherwise an earlier release with another spec of a failing service would
+        // become that service's last good release.
         let earlier = releases.kept.iter().find(|release| releases.is_present(release) && covers(release));
         earlier.map_or(Self::New(standings), |release| Self::Returned(release.number))
     }
 }
 
-/// Returns the marks that the releases have after a capture. A spec that works again loses its mark.
+/// Returns the complete set of crash marks after a capture. A released spec is marked when it is in a crash loop, and
+/// loses its mark when it works again.
 pub fn crash_marks(capture: &Capture, releases: &GroupReleases) -> BTreeSet<CrashMark> {
     let mut marks = BTreeSet::new();
     for release in &releases.kept {
@@ -64,17 +66,20 @@ pub fn crash_marks(capture: &Capture, releases: &GroupReleases) -> BTreeSet<Cras
     marks
 }
 
-/// Returns the first free number above those of the readable releases and the highest `dropped` one, so that a forged one cannot use the numbers up.
+/// Returns the number for a new release: the first free number above all readable releases and above `dropped`, the
+/// highest dropped number. Unreadable releases are only skipped, so a forged release cannot use up the numbers.
 pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
     let highest = releases.kept.iter().map(|release| release.number).fold(dropped, u64::max);
     let taken: BTreeSet<u64> = releases.skipped.iter().map(|skipped| skipped.number).collect();
     (highest.saturating_add(1)..u64::MAX).find(|number| !taken.contains(number)).unwrap_or(u64::MAX)
 }
 
-/// Returns the numbers of the releases beyond the last `count` states, except those with the last good spec of a present service.
+/// Returns the numbers of the releases to remove so that the last `count` distinct states remain. A release with the
+/// last good spec of an existing service is always kept.
 pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
     let mut states: Vec<&Release> = Vec::new();
-    // These take no place, and go with the release that repeats them: somebody may have noted their numbers.
+    // Releases that a later release repeats do not count towards the limit. They stay as long as that release does,
+    // because somebody may have noted their numbers.
     let mut repeated = Vec::new();
     for release in &releases.kept {
         let repeats_it = |later: &&Release| {
@@ -88,7 +93,7 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
         }
     }
     let last_good = releases.present.iter().filter_map(|spec| releases.worked(&spec.name).next());
-    // The next number follows from it.
+    // The highest release stays, because the next number is derived from it.
     let highest = releases.kept.iter().max_by_key(|release| release.number);
     let needed: BTreeSet<u64> = last_good
         .map(|(release, _)| release)
@@ -97,7 +102,8 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
         .chain(states.iter().copied())
         .map(|release| release.number)
         .collect();
-    // One that cannot be read goes only when it would have gone whatever it holds: it may have the last good spec of a service.
+    // An unreadable release may hold the last good spec of a service. Remove it only if it would be removed regardless
+    // of its content.
     let has_all = releases.present.iter().all(|spec| releases.worked(&spec.name).next().is_some());
     let oldest = needed.first().filter(|_| states.len() == count && has_all);
     let skipped = releases
@@ -117,7 +123,7 @@ mod tests {
     use crate::journal::SpecStanding::{Idle, Unproven, Worked};
     use crate::swarm::GroupKey;
 
-    /// `?` is too young to tell, and `x` crashes.
+    /// Builds a sample capture, in which `?` marks a service that is too new to judge, and `x` a service that crashes.
     fn capture(present: &str) -> Capture {
         let captured = |word: &str| {
             let service = service(&word.replace('x', "!"));

@@ -1,4 +1,4 @@
-//! The releases of a group by what changed, for the verb and the console.
+//! Lists a group's releases with what changed in each, for commands and the console.
 
 use crate::journal::{GroupReleases, Release, SpecStanding};
 use crate::plan::PartChange;
@@ -7,7 +7,7 @@ use crate::text::grouping::grouped_as_met;
 use crate::text::name_list::counted;
 use crate::text::{clean, join_names};
 
-/// The most services that are named for one change.
+/// The maximum number of services listed by name for one difference between releases.
 const NAMED: usize = 4;
 
 pub struct ReleaseRow<'a> {
@@ -17,7 +17,7 @@ pub struct ReleaseRow<'a> {
 }
 
 impl<'a> ReleaseRow<'a> {
-    /// Lists the releases, the highest number first.
+    /// Returns a row for each readable release, highest number first.
     pub fn list(releases: &'a GroupReleases) -> Vec<Self> {
         let mut sorted: Vec<&Release> = releases.kept.iter().collect();
         sorted.sort_by_key(|release| std::cmp::Reverse(release.number));
@@ -29,7 +29,8 @@ impl<'a> ReleaseRow<'a> {
         sorted.iter().enumerate().map(row).collect()
     }
 
-    /// Describes the difference from the release before: `api, worker 2.9.0`, `api DB_POOL added`, `mailer removed`.
+    /// Describes how the release differs from the release before it, such as `api, worker 2.9.0`, `api DB_POOL added`
+    /// or `mailer removed`.
     pub fn changes(&self) -> Vec<String> {
         let services = &self.release.services;
         let mut found: Vec<(String, &str)> = Vec::new();

@@ -1,4 +1,14 @@
-//! When a group is stored as a release, which releases are kept, and how they are listed.
+//! Decides when a group is stored as a release, which releases are kept, and how they are listed.
+//!
+//! A *release* holds the specs of a group at a time when the group worked. The engine crate stores it encrypted in a
+//! Docker config (`docker/releases/`). Anything that changes afterwards, such as the mark of a crash loop, is stored in
+//! a label next to the encryption key (`docker/releases/ledger.rs`).
+//!
+//! Releases need no planner or executor of their own. A rollback treats them as additional revisions, and a restore is
+//! planned as a proposal, like the deploy of a stack file.
+//!
+//! Start at [`Capture::of`] in `capture.rs`, which assesses a group's services. `keeping.rs` decides what to store and
+//! remove, and `list.rs` describes releases for display.
 
 mod capture;
 mod keeping;
@@ -14,7 +24,8 @@ mod sample {
     use crate::swarm::{Fingerprint, OuterParts, SpecContent, UntouchedHash};
     use crate::timeline::Workload;
 
-    /// `a1` is the first spec of service `a`, which worked; `a1!` is unproven, `a1-` idle, and `a1x` crashed later.
+    /// Parses a sample service. `a1` is the first spec of service `a`, which worked. `a1!` is unproven, `a1-` is idle,
+    /// and `a1x` crashed later.
     pub fn service(word: &str) -> ReleasedService {
         let spec = SpecOutline {
             name: word[..1].to_owned(),
@@ -43,7 +54,7 @@ mod sample {
         }
     }
 
-    /// Numbers the releases from 1, in the order of the text.
+    /// Builds sample releases, numbered from 1 in the order of the text.
     pub fn releases(kept: &str, present: &str) -> GroupReleases {
         let release = |(text, number): (&str, u64)| {
             let services = text.split_whitespace().map(service).collect();

@@ -1,4 +1,5 @@
-//! What a service had before its last deploy, which is what `docker service rollback` restores. A rollback is no deploy.
+//! Finds what a service had before its last deploy, which is what `docker service rollback` restores. A rollback does
+//! not count as a deploy here.
 
 use crate::history::evidence::revisions::{before_relabelling, revision_of, revisions_in};
 use crate::history::past::{Past, Template};
@@ -7,7 +8,8 @@ use crate::image::registry::FactQuery;
 use crate::reference::same;
 use crate::timeline::RunVerdict;
 
-/// Returns what the last deploy replaced, unless that had failed or has no copy.
+/// Returns the revision that the last deploy replaced. Returns `None` if that revision failed or has no copy, or if the
+/// last deploy was a rollback.
 pub(crate) fn before_last_deploy(past: &Past<'_>) -> Option<Revision> {
     if past.has_gone_back() {
         return None;
@@ -20,13 +22,14 @@ pub(crate) fn before_last_deploy(past: &Past<'_>) -> Option<Revision> {
     (before.verdict != RunVerdict::FailedHere).then_some(before)
 }
 
-/// Returns the previous spec, if the last write was a deploy that kept the image.
+/// Returns the revision in the previous spec, if the last write was a deploy that kept the image.
 pub(crate) fn before_last_edit(past: &Past<'_>) -> Option<Revision> {
     let before = past.deploys.get(1)?;
     if before.is_previous_spec() && same(before.image, past.service.image()) { before_last_deploy(past) } else { None }
 }
 
-/// Turns the search for the previous image of a healthy service into that for all that its last deploy replaced.
+/// Extends the rollback target of a healthy service from just the previous image to everything that its last deploy
+/// replaced.
 pub(crate) fn widen_to_last_deploy(past: &Past<'_>, search: TargetSearch) -> TargetSearch {
     let Past { world, service, .. } = *past;
     let found = match &search {
@@ -39,7 +42,8 @@ pub(crate) fn widen_to_last_deploy(past: &Past<'_>, search: TargetSearch) -> Tar
     }
     let revision = found.and_then(|way| way.revision.as_deref());
     if let Some(before) = before_last_edit(past) {
-        // The journal's target also says which pins and settings go with it.
+        // Prefer the journal's target if it has the same revision, because it also knows the matching pins and
+        // settings.
         let is_found = revision.is_some_and(|revision| revision.is(service.image(), &before.copy(true)));
         return if is_found { search } else { TargetSearch::Found(Box::new((&before).into())) };
     }

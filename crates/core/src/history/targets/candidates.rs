@@ -1,6 +1,8 @@
-//! Rollback candidates: every image that a service is known to have had, newest first, then
-//! immutable tags of its repository.
-//! Each image has one entry: identified by its digest if known, else by its text.
+//! Lists rollback candidates: every image that a service is known to have had, followed by immutable tags of its
+//! repository.
+//!
+//! Each image appears once. It is identified by its digest if that is known, and otherwise by its reference. Start at
+//! [`earlier`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,51 +20,51 @@ use crate::time::{Time, age};
 use crate::timeline::RunVerdict;
 use crate::world::World;
 
-/// The maximum number of tags that are offered.
+/// The maximum number of registry tags that are offered as rollback candidates.
 const TAGS: usize = 50;
 
-/// A rollback candidate: an image that a service may go back to.
+/// An image that a service could be rolled back to, with what is known about its earlier runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackCandidate {
-    /// The values of the editable fields that a rollback restores.
+    /// The image, platforms and other editable spec fields that a rollback would restore.
     pub editable_fields: EditableFields,
-    /// The image's digest; `None` if only a tag is known.
+    /// `None` if the image is known only by its tag.
     pub digest: Option<Digest>,
     pub source: CandidateSource,
-    /// The time at which the service is last known to have had the image; for a tag that it never had, the build time.
+    /// When the service last had the image. For a tag that the service never had, this is the build time.
     pub last: Option<Time>,
     pub fared: ImageRunOutcome,
-    /// The host names of the nodes that are known to have run it.
+    /// The host names of the nodes that are known to have run the image.
     pub nodes: Vec<String>,
-    /// Set on the image that the spec has now.
+    /// True if this is what the service's current spec has.
     pub is_now: bool,
-    /// Set if Docker's last rollback took it out.
+    /// True if Docker's last rollback replaced this candidate.
     pub is_rolled_back: bool,
-    /// The engine's copy of what ran with the image.
+    /// Whether the rest of the spec that ran with the image can still be restored.
     pub copy: EngineCopy,
 }
 
-/// Whether the engine has a copy of a candidate's revision.
+/// Whether Docker still has a copy of the revision that a rollback candidate ran with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EngineCopy {
-    /// The candidate is only an image: revisions were not looked at, or the service never had it.
+    /// The candidate is only an image, because revisions were not examined or the service never had the image.
     Unknown,
-    /// No task and no spec has the image any more. The image alone can still be restored.
+    /// No task or spec has the image any more. The image alone can still be restored.
     Gone,
     Kept(ListedRevision),
-    /// The revision was recorded while it ran, and only others with its image are left.
+    /// The revision was recorded while it ran, but only other revisions with the same image still have a copy.
     Lost(ListedRevision),
 }
 
-/// A revision in the list of candidates.
+/// What the list of rollback candidates shows about a revision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedRevision {
-    /// The id that `--to` takes.
+    /// The revision id that `--to` accepts, such as `rev-1f2e3d4c`.
     pub id: String,
-    /// Its difference from the revision before it, in words; empty for the oldest one that has a copy.
+    /// Describes how the revision differs from the revision before it. Empty for the oldest revision that has a copy.
     pub difference: String,
-    /// The parts besides the image in which it differs from the present revision; `None` if there are none. The list is empty
-    /// if their names are not known.
+    /// The names of the spec parts, besides the image, that differ from the current revision. `None` if no parts
+    /// differ, and an empty list if their names are unknown.
     pub other_parts: Option<Vec<String>>,
 }
 
@@ -71,7 +73,7 @@ impl EngineCopy {
         if let Self::Kept(revision) | Self::Lost(revision) = self { Some(revision) } else { None }
     }
 
-    /// Returns the revision's difference from the one before it, or says that the copy is gone.
+    /// Describes how the revision differs from the revision before it, or states that its settings are no longer known.
     pub fn describe(&self) -> &str {
         match self {
             Self::Unknown => "",
@@ -81,8 +83,8 @@ impl EngineCopy {
     }
 }
 
-/// Lists the rollback candidates: first every image that the service is known to have had, in the order of [`known`],
-/// then immutable tags of the same families, those of the current family first.
+/// Lists the rollback candidates. The images that the service has had come first, in the order of [`known`]. Immutable
+/// registry tags from the same tag families follow, starting with the current family.
 pub fn earlier(world: &World, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
     let mut all = known(world, service, now);
     let offered = offered(service, facts, &all);
@@ -90,8 +92,8 @@ pub fn earlier(world: &World, service: &Service, facts: &Facts, now: Time) -> Ve
     all
 }
 
-/// Returns the queries that are needed before the list of candidates is complete. Queries about a
-/// single candidate are in [`wants_of`].
+/// Returns the queries that must be answered before the list of candidates is complete. See [`wants_of`] for the
+/// queries about a single candidate.
 pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = past_queries(world, group, service);
     if let Ok(image) = ImageRef::parse(service.image())
@@ -102,7 +104,7 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
     wants
 }
 
-/// Returns the queries for one candidate: the image's availability, and its build.
+/// Returns the open queries about one candidate: whether its image can be pulled, and how it was built.
 pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     let Ok(image) = ImageRef::parse(&one.editable_fields.image) else { return wants };
@@ -120,7 +122,7 @@ pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// Returns the queries for the dates that order the tags which a service never had.
+/// Returns the queries for the build dates that are needed to sort tags named after commits.
 pub fn date_queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
     let Ok(runs) = ImageRef::parse(service.image()) else { return BTreeSet::new() };
     let Some(listed) = facts.tags(runs.repository()).known() else { return BTreeSet::new() };
@@ -128,8 +130,9 @@ pub fn date_queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
     if commits.form.is_some() { commits.queries(tags::DateReach::Sample, facts) } else { BTreeSet::new() }
 }
 
-/// Lists every image that the service is known to have had: the current one first, then those that ran, those that ran
-/// and failed later, those of which nothing is known and those that failed, each newest first.
+/// Lists every image that the service is known to have had. The current image comes first, followed by images that
+/// worked, images that worked and later failed, images with an unknown outcome, and images that failed. Each group is
+/// sorted newest first.
 pub fn known(world: &World, service: &Service, now: Time) -> Vec<RollbackCandidate> {
     let past = Past::of(world, service);
     let mut all = Vec::new();
@@ -156,7 +159,7 @@ fn outcome(past: &Past<'_>, image: &str) -> ImageRunOutcome {
     }
     let evidence = of_image(past, image);
     let mut longest = evidence.longest;
-    // A change saw it work, and the next deploy ended that.
+    // If a change saw the image work, count it as running until the next deploy.
     for (next, deploy) in past.pairs().filter(|(_, deploy)| same(deploy.image, image)) {
         let done = deploy.change.filter(|change| change.state == StepState::Done && !next.traces.is_empty());
         let span = done.and_then(|change| change.began()).map(|began| next.at.since(began));
@@ -175,16 +178,17 @@ fn outcome(past: &Past<'_>, image: &str) -> ImageRunOutcome {
     }
 }
 
-/// Lists the images that the service is known to have had, the present one first. Nothing is weighed for it.
+/// Lists the images that the service is known to have had, starting with the current image. This is cheaper than
+/// [`known`], because no evidence is weighed.
 pub fn images_had<'a>(world: &'a World, service: &'a Service) -> Vec<&'a str> {
     Past::of(world, service).images().into_iter().map(|deploy| deploy.image).collect()
 }
 
-/// Lists immutable tags of the repository that are not in `known`.
+/// Lists the repository's immutable tags that are not in `known` as rollback candidates.
 fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec<RollbackCandidate> {
     let Ok(runs) = ImageRef::parse(service.image()) else { return Vec::new() };
     let Some(listed) = facts.tags(runs.repository()).known() else { return Vec::new() };
-    // Only families that the service had are offered: no other major version and no other base system.
+    // Offer only tag families that the service has used, which excludes other major versions and base systems.
     let had = known.iter().filter_map(|candidate| ImageRef::parse(&candidate.editable_fields.image).ok()?.tag);
     let families: BTreeSet<String> = had.map(|tag| family(&tag)).collect();
     let form = CommitForm::of(runs.tag_or_latest(), &listed.names);
@@ -220,14 +224,14 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
             RollbackCandidate::new(editable_fields, CandidateSource::Registry, tag.created(), ImageRunOutcome::Never);
         Some(RollbackCandidate { digest: tag.digest, ..candidate })
     };
-    // To roll back, an older version is more likely meant than a newer one.
+    // In a rollback, an older version is more likely to be wanted than a newer one.
     let present = runs.tag.as_deref().unwrap_or_default();
     let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
     rows.sort_by_key(|row| form.is_none() && is_newer(&row.editable_fields.image, present));
     rows
 }
 
-/// Returns whether the tag of an image has a higher version than another tag.
+/// True if the image's tag has a higher version number than the tag `than`.
 fn is_newer(image: &str, than: &str) -> bool {
     let numbers = |tag: &str| -> Vec<u64> {
         tag.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
@@ -261,14 +265,15 @@ impl RollbackCandidate {
         if self.is_rolled_back && !self.fared.has_failed() { "rolled back".to_owned() } else { self.fared.describe() }
     }
 
-    /// Returns its build among those that were read. A tag without a digest may name another one by now.
+    /// Looks up the candidate's build details in `builds`. Returns `None` for a tag without a digest that may point to
+    /// another build by now.
     pub fn build<'a>(&self, builds: &'a BTreeMap<String, Build>) -> Option<&'a Build> {
         let image = ImageRef::parse(&self.editable_fields.image).ok()?;
         builds.get(&image.text).filter(|_| image.names_one_build())
     }
 
-    /// Returns whether a typed text names this candidate: by its reference, tag or digest, or by `@` and the
-    /// first digits of the digest, at least four (`@1f2e3d4c`).
+    /// True if the user's input selects this candidate. The input can be a reference, a tag, a digest, or `@` and at
+    /// least four leading digits of the digest, such as `@1f2e3d4c`.
     pub(crate) fn is_meant(&self, text: &str) -> bool {
         let image = &self.editable_fields.image;
         if let Some((name, start)) = crate::reference::with_short_digest(text).filter(|(name, _)| !name.contains('@')) {
@@ -285,14 +290,14 @@ impl RollbackCandidate {
 pub enum Pullable {
     Yes,
     Gone,
-    /// The registry gave no answer; holds the reason.
+    /// The registry lookup failed for this reason, which does not show that the image is gone.
     Unknown(String),
-    /// The lookup has not been answered yet.
+    /// The registry has not answered yet.
     Pending,
 }
 
 impl Pullable {
-    /// Returns the availability of an image reference, from the facts known so far.
+    /// Determines whether an image can be pulled, from the facts known so far.
     pub fn of(facts: &Facts, image: &str) -> Self {
         match facts.image(image) {
             Fact::Known { .. } => Self::Yes,
@@ -302,7 +307,7 @@ impl Pullable {
         }
     }
 
-    /// Returns the word for JSON and screens; `…` while the lookup is open.
+    /// Returns the word shown in JSON output and the console, or `…` while the lookup is pending.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Yes => "yes",
@@ -313,54 +318,53 @@ impl Pullable {
     }
 }
 
-/// The outcome of an image's run in a service.
+/// Whether an image worked in a service, as shown in the list of rollback candidates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum ImageRunOutcome {
-    /// The image runs now, in a service that needs no attention.
+    /// The image is currently running, and the service is healthy.
     #[strum(serialize = "running")]
     Runs,
-    /// The image ran; holds the longest run time, if known.
+    /// The image worked. The value is its longest run, if known.
     Ran(Option<Duration>),
-    /// The image runs in another instance of the same database; nothing else is known.
+    /// The image is running in another instance of the same database, and nothing else is known.
     #[strum(serialize = "runs-in-sibling")]
     InSibling,
-    /// The image ran, and failed after its last run; holds the longest run time, if known.
+    /// The image worked, but failed afterwards. The value is its longest run, if known.
     RanThenFailed(Option<Duration>),
-    /// The image failed in this service, and no long run outweighs it.
+    /// The image failed in this service, and no long run outweighs the failure.
     Failed,
     /// No task with the image ever started.
     NeverStarted,
-    /// The service had the image, but the outcome is not known.
+    /// The service had the image, but nothing shows whether it worked.
     Unknown,
-    /// Nothing shows that the service had the image. The engine may have forgotten it.
+    /// Nothing shows that the service ever had the image, although Docker may have forgotten it.
     #[strum(serialize = "never-ran")]
     Never,
 }
 
 impl ImageRunOutcome {
-    /// Returns the word that JSON uses.
+    /// Returns the outcome's name in JSON output, such as `ran-then-failed`.
     pub fn label(self) -> &'static str {
         self.into()
     }
 
-    /// Returns the run time; `None` if the image did not run or the time is not known.
+    /// Returns the image's longest run, or `None` if the image did not run or the duration is unknown.
     pub fn span(self) -> Option<Duration> {
         if let Self::Ran(span) | Self::RanThenFailed(span) = self { span } else { None }
     }
 
-    /// Returns whether a rollback goes to the image without being asked for it: it ran, and is not known to have failed
-    /// since.
+    /// True if the image can be a default rollback target, because it worked and is not known to have failed since.
     pub fn is_good(self) -> bool {
         matches!(self, Self::Ran(_) | Self::InSibling)
     }
 
-    /// Returns whether the image is known to have failed in this service.
     pub fn has_failed(self) -> bool {
         matches!(self, Self::Failed | Self::NeverStarted | Self::RanThenFailed(_))
     }
 
-    /// Returns the rank in the list of candidates: what ran first, what is not known next, what failed last.
+    /// Returns the sort rank among rollback candidates: images that worked come first, then unknown outcomes, then
+    /// failures.
     pub(in crate::history) fn rank(self) -> u8 {
         match self {
             Self::Runs | Self::Ran(_) | Self::InSibling => 0,
@@ -370,7 +374,7 @@ impl ImageRunOutcome {
         }
     }
 
-    /// Describes the outcome for people, in a few words. `ran 2d+`: it may have run for longer, as not every run is known.
+    /// Describes the outcome in a few words, such as `ran 2d+`. The `+` is there because not every run is known.
     pub fn describe(self) -> String {
         match self {
             Self::Ran(Some(span)) => format!("ran {}+", age(span)),
@@ -420,7 +424,7 @@ pub(in crate::history) mod tests {
         pub group: GroupKey,
         pub service: Service,
         pub facts: Facts,
-        /// The kind of the changes that follow.
+        /// The plan kind that `change` gives to the changes it adds.
         pub kind: PlanKind,
         seq: u64,
     }
@@ -452,7 +456,7 @@ pub(in crate::history) mod tests {
             task
         }
 
-        /// Adds a change that was started `hours_ago` and ended in this unit state.
+        /// Adds a change to the image `to` that started `hours_ago`, and whose step ended in `state`.
         pub fn change(&mut self, hours_ago: i64, to: &str, state: StepState, platforms: Option<&str>) {
             self.seq += 1;
             let (from, change) = (self.service.image().to_owned(), format!("change-{}", self.seq));
@@ -672,12 +676,12 @@ pub(in crate::history) mod tests {
         }
     }
 
-    /// Checks that an image gets no run time from the deploys of others in between, and that a missing registry is no failure.
+    /// Checks that an image's run time does not include periods in which other tools had deployed other images.
     #[test]
     fn what_others_deployed_in_between_ends_a_run() {
         let mut tale = HistorySample::of(&pinned("0"));
         tale.change(100, &pinned("1"), StepState::Done, None);
-        // Another tool brought 2 and then 3: when 1 was replaced is not known.
+        // Another tool deployed 2 and then 3, so it is unknown when 1 was replaced.
         tale.service.previous = Some(EditableFields { image: pinned("2"), ..tale.service.editable_fields.clone() });
         tale.service.editable_fields.image = pinned("3");
         tale.service.updated = Some(at(1));
@@ -690,7 +694,7 @@ pub(in crate::history) mod tests {
         };
         assert_eq!(last(&tale, "1"), (Some(at(100)), ImageRunOutcome::Ran(None)));
         assert_eq!(last(&tale, "2").0, Some(at(1)));
-        // Its tasks tell the end.
+        // The tasks of image 1 show when it ended.
         let ended = tale.task(&pinned("1"), "a", TaskState::Shutdown, 100, 40);
         tale.tasks(vec![Task { exit_code: Some(0), ..ended }]);
         assert_eq!(last(&tale, "1").0, Some(at(40)));

@@ -1,7 +1,8 @@
-//! The default rollback target of a service.
+//! Chooses the rollback target when the operator names none. Start at `default_target`.
 //!
-//! A failing service goes back to the last revision that worked, as a whole. Any other goes back to the image that last worked. If a
-//! change of pinnace replaced that, the rollback undoes the change, with its pins.
+//! A failing service is rolled back to the last revision that worked, as a whole. Any other service is rolled back to
+//! the image that last worked. If a pinnace change replaced that target, the rollback undoes the change, including its
+//! pins.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +24,7 @@ use crate::timeline::{Evidence, Run, RunVerdict};
 use crate::world::World;
 
 impl RollbackTarget {
-    /// Describes in a clause why a service can go back to a target.
+    /// Describes in a clause whether the target worked, and how pinnace knows about it.
     pub(crate) fn describe(&self, past: &Evidence, history: &GroupHistory) -> String {
         if let Some(revision) = self
             .revision
@@ -54,17 +55,18 @@ impl RollbackTarget {
         }
     }
 
-    /// Returns whether the target may be another tag of the build that the service has: of one of them, the digest is not known.
+    /// True if the target may be just another tag of the service's current build, because one of the two digests is
+    /// unknown.
     pub fn may_be_present_build(&self, world: &World, facts: &Facts, service: &Service) -> bool {
         let images = [self.editable_fields.image.as_str(), service.image()];
         let [Ok(target), Ok(present)] = images.map(ImageRef::parse) else { return false };
         target.same_repository(&present)
             && images.iter().any(|image| facts.digest(image).is_none())
-            // What the nodes could not get is no build that runs.
+            // An image that the nodes could not pull is not a running build.
             && !evidence(world, service, service.image()).was_missing
     }
 
-    /// Returns the queries that show whether the target is another tag of the build that the service has.
+    /// Returns the queries that show whether the target is just another tag of the service's current build.
     pub(crate) fn digest_queries(&self, world: &World, facts: &Facts, service: &Service) -> BTreeSet<FactQuery> {
         if !self.may_be_present_build(world, facts, service) {
             return BTreeSet::new();
@@ -75,15 +77,14 @@ impl RollbackTarget {
     }
 }
 
-/// The result of the search for a service's rollback target.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetSearch {
     Found(Box<RollbackTarget>),
-    /// The service was already rolled back by this change, and still runs its result.
+    /// This change has already rolled the service back, and the service still has the result.
     AlreadyRolledBack(ChangeId),
-    /// No earlier image is proven to have run well.
+    /// No earlier image is known to have worked.
     NoneKnown,
-    /// The search needs the answers to these queries first.
+    /// These queries must be answered before the search can finish.
     Needs(BTreeSet<FactQuery>),
 }
 
@@ -99,7 +100,8 @@ impl From<FactQuery> for TargetSearch {
     }
 }
 
-/// Finds the default target. `has_failed` is set if a service has to go back to what worked although it may look healthy.
+/// Finds the rollback target for a service when the operator names none. Set `has_failed` to treat the service as
+/// failing even if it looks healthy.
 pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -> TargetSearch {
     let Past { world, ref group, service, .. } = *past;
     if !(has_failed || world.is_unsettled(service)) || is_mended_by_docker(past) {
@@ -115,12 +117,13 @@ pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -
     search(past, facts, &copies, has_failed)
 }
 
-/// Finds the image that last worked before the present one.
+/// Searches for the last image that worked before the current image.
 pub(crate) fn earlier_image(past: &Past<'_>, facts: &Facts) -> TargetSearch {
     search(past, facts, &[], false)
 }
 
-/// Makes a target of the last deploy that worked, and asks for no more than that needs. `copies` is empty unless the service fails.
+/// Turns the last deploy that worked into a rollback target, with as few queries as possible. `copies` holds the judged
+/// revisions of a failing service, and is empty for any other service.
 fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool) -> TargetSearch {
     let Past { world, service, .. } = *past;
     if !world.knows_journal() {
@@ -137,7 +140,7 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
         return TargetSearch::NoneKnown;
     }
 
-    // A revision that has worked is not given up for an image that is not known to.
+    // Do not give up a current revision that has worked for an image that is not known to work.
     let is_worth_it = |worked: &LastWorked<'_, '_>| {
         worked.by_image || worked.has_other_parts(copies) || has_failed || copies[0].verdict != RunVerdict::Ran
     };
@@ -147,7 +150,7 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
         return TargetSearch::Needs(wants);
     }
 
-    // The journal's way back has the pins too, so it stands unless it would not help.
+    // Undoing the journal's change also restores the pins, so prefer that unless it would not help.
     let helps = |undo: &TargetSearch, worked: &LastWorked<'_, '_>| match undo {
         TargetSearch::AlreadyRolledBack(change) if worked.revision.is_some_and(|it| took_out(past, change, it)) => true,
         TargetSearch::Found(undo) if failure_with_present_parts(copies, &undo.editable_fields.image).is_some() => false,
@@ -163,7 +166,7 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
     with_known_failure(search, copies)
 }
 
-/// Returns what may show a later deploy that worked, or how this one fared.
+/// Returns the queries that may reveal a newer deploy that worked, or the outcome of the deploy in `worked`.
 fn open_queries(
     past: &Past<'_>,
     copies: &[Revision],
@@ -173,7 +176,7 @@ fn open_queries(
     let Past { world, ref group, service, .. } = *past;
     let is_settled = is_in_journal || worked.is_some_and(|worked| proven_previous(past, worked).is_some());
     let mut wants = if is_settled { BTreeSet::new() } else { further_queries(world, group, service) };
-    // A crash loop soon pushes out the tasks that would show how the deploys before it ended.
+    // A crash loop soon pushes out the tasks that would show how the earlier deploys ended.
     let is_in_doubt = (worked.is_none() && !is_in_journal) || copies.iter().any(is_unproven_previous);
     if is_in_doubt && !copies.is_empty() && service.previous.is_some() && !world.knows_service_events() {
         wants.insert(FactQuery::EngineEvents);
@@ -181,13 +184,14 @@ fn open_queries(
     wants
 }
 
-/// Returns the previous spec, if it has the image of a deploy, and that is proven.
+/// Returns the fields of the previous spec if it has the image of the deploy in `worked`, and that image is proven to
+/// have worked.
 fn proven_previous<'a>(past: &Past<'a>, worked: &LastWorked<'_, '_>) -> Option<&'a EditableFields> {
     let previous = past.service.previous.as_ref().filter(|previous| same(worked.deploy.image, &previous.image))?;
     (worked.by_image && Standing::of_image(past, worked.deploy) == Standing::Worked).then_some(previous)
 }
 
-/// Returns the target that restores a deploy: its image alone where that is as good as its whole revision.
+/// Builds the target that restores a deploy. The target has only the image if that is as good as the whole revision.
 fn target_of(
     past: &Past<'_>,
     copies: &[Revision],
@@ -204,7 +208,7 @@ fn target_of(
     });
     let Some(revision) = worked.revision else { return image };
 
-    // The whole revision keeps its running tasks, and the image may only have worked before an edit.
+    // Restoring the whole revision keeps its running tasks. Also, the image may have worked only before an edit.
     let is_unproven_edit =
         revision.verdict == RunVerdict::NotKnown && past.deploys.get(1).is_some_and(|before| !before.edits.is_empty());
     let is_as_good = !worked.has_other_parts(copies) && revision.running == 0 && !is_unproven_edit;
@@ -216,7 +220,8 @@ fn target_of(
     RollbackTarget { editable_fields, revision: Some(Box::new(revision.clone())), ..image }
 }
 
-/// If the image of a target has failed with the present parts, that revision is the real target, so that the plan warns.
+/// If the target's image has already failed with the service's current spec parts, attaches that failed revision to the
+/// target, so that the plan shows a warning.
 fn with_known_failure(mut search: TargetSearch, copies: &[Revision]) -> TargetSearch {
     if let TargetSearch::Found(target) = &mut search
         && target.revision.is_none()
@@ -236,8 +241,8 @@ fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
     }
 }
 
-/// Finds the target that undoes the change which brought the present build or revision. `None` if another tool brought it, or if
-/// what the change replaced did not work.
+/// Finds the target that undoes the pinnace change that deployed the current build or revision. Returns `None` if
+/// another tool deployed it, or if what the change replaced did not work.
 pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<TargetSearch> {
     if is_mended_by_docker(past) {
         return None;
@@ -273,7 +278,8 @@ pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<Targe
     None
 }
 
-/// `None` unless the change gave the service a whole revision, which it still has.
+/// Finds the target that undoes a change to more than the image. Returns `None` unless the change gave the service a
+/// whole revision that the service still has.
 fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearch> {
     let Past { world, service, .. } = *past;
     let has_result = change.image.revisions().is_some_and(|[_, result]| world.has_parts(service, result));
@@ -286,7 +292,7 @@ fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearc
     if let Some(query) = task_query(world, service) {
         return Some(query.into());
     }
-    // What failed before is no way out of a failure.
+    // A revision that had failed before will not fix a failing service.
     if rewrite.origin_worked == Some(false) && world.is_unsettled(service) {
         return None;
     }
@@ -306,8 +312,8 @@ fn undo_image(past: &Past<'_>, change: &ServiceChange<'_>, before: &Deploy<'_>) 
     Some(RollbackTarget { undoes: Some(id), ..target }.into())
 }
 
-/// Returns what a failing service tries if nothing is known to work: its previous spec, or the last image that did not fail.
-/// Otherwise it is the previous spec all the same, which may have failed because something else was wrong.
+/// Returns a target for a failing service when nothing is known to work: the previous spec, or the last image that did
+/// not fail. The final fallback is a previous spec that failed, because that failure may have had another cause.
 pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
     let Past { world, service, .. } = *past;
     let all = revisions_in(past);
@@ -324,12 +330,12 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
             break;
         }
         let evidence = of_image(past, before.image);
-        // An image that is proven, and was not chosen, has something against it.
+        // If an image is proven to have worked and still was not chosen, something counts against it.
         let is_open = evidence.verdict == RunVerdict::NotKnown || (previous.is_none() && !evidence.has_failed());
         if is_open && !before.is_previous_spec() && !is_paused(before) {
             return Some(past.image_target(before));
         }
-        // The image alone would not undo it.
+        // Restoring only the image would not undo this deploy's edits.
         if !deploy.edits.is_empty() {
             break;
         }
@@ -339,7 +345,7 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
     previous.filter(|_| is_half_way || world.runs_well_in(service) == 0).map(RollbackTarget::from)
 }
 
-/// Returns whether Docker has taken the last deploy of a service back, or is doing so, and what it restores does not fail.
+/// True if Docker has rolled back the service's last deploy or is doing so, and the restored revision is not failing.
 pub(crate) fn is_mended_by_docker(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
     let last = past.deploys.iter().find(|deploy| deploy.is_new_revision());
@@ -351,7 +357,8 @@ pub(crate) fn is_mended_by_docker(past: &Past<'_>) -> bool {
     !(world.is_unsettled(service) && world.timeline(service).runs.iter().any(has_crashed_since))
 }
 
-/// Returns whether a reference is known to name the build that the service has: the same one, or another tag of its digest.
+/// True if `image` is known to point to the service's current build, either as the same reference or as another tag of
+/// the same digest.
 fn is_present_build(past: &Past<'_>, facts: &Facts, image: &str) -> bool {
     let present = past.service.image();
     if is_named(image, present) {
@@ -361,14 +368,15 @@ fn is_present_build(past: &Past<'_>, facts: &Facts, image: &str) -> bool {
     if let Some(own) = facts.digest(image) {
         return own == digest;
     }
-    // What ran by the tag alone was the build that a service or a change of the group has together with it.
+    // A tag without a digest is taken to be the current build if a service or a change in the group pairs that tag with
+    // the digest.
     let is_it = |other: &str| other.split('@').next() == Some(image) && digest_of(other).as_ref() == Some(&digest);
     let mut steps = past.history().steps().filter_map(|journaled| journaled.step.service());
     past.world.members(&past.group).any(|service| is_it(service.image()))
         || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
 }
 
-/// Returns whether a rollback replaced an image in a service, so that a change to it takes the rollback back.
+/// True if a rollback replaced `image` in the service, so deploying the image would undo that rollback.
 pub fn undoes_rollback(world: &World, service: &Service, image: &str) -> bool {
     Past::of(world, service).would_undo_rollback(image)
 }
@@ -385,7 +393,7 @@ mod tests {
     use crate::time::Time;
     use crate::world::Observation;
 
-    /// Returns a service that has had an image for long.
+    /// Returns a service that has had the image for a long time.
     fn service(image: &str) -> HistorySample {
         let mut tale = HistorySample::of(image);
         tale.service.updated = Some(at(100));
@@ -393,7 +401,7 @@ mod tests {
         tale
     }
 
-    /// Another tool gives the service an image, and a console sees it.
+    /// Simulates another tool deploying an image while a console is watching.
     fn deploy(tale: &mut HistorySample, hours_ago: i64, image: &str) {
         tale.service.previous = Some(tale.service.editable_fields.clone());
         tale.service.editable_fields.image = image.to_owned();
@@ -405,7 +413,7 @@ mod tests {
         tale.world.apply(Observation::Events(events), sample::NOW);
     }
 
-    /// The tasks of these images ran for hours and were replaced.
+    /// Adds tasks of these images that ran for hours and were then replaced.
     fn ran(tale: &mut HistorySample, images: &[(&str, i64, i64)]) {
         let task = |(image, from, until): &(&str, i64, i64)| {
             let task = tale.task(image, "a", TaskState::Shutdown, *from, *until);
@@ -438,7 +446,7 @@ mod tests {
         let (one, two) = (pinned("1"), pinned("2"));
         let mut tale = service(&one);
         deploy(&mut tale, 2, &two);
-        // Such as in a paused rollout, or on a node that is down.
+        // An old task can still be running in a paused rollout, or on a node that is down.
         let old = tale.task(&one, "a", TaskState::Running, 90, 89);
         tale.tasks(vec![old]);
         assert_eq!(target(&tale), Some((one, Some(at(2)))));
@@ -456,11 +464,11 @@ mod tests {
         assert_eq!(target(&tale), Some((two.clone(), Some(at(50)))), "nothing proves that 1 ran");
         ran(&mut tale, &[(&two, 90, 50), (&one, 40, 30)]);
         assert_eq!(target(&tale), Some((one.clone(), Some(at(30)))));
-        // After a restart of its tasks, the engine's previous spec has the same image.
+        // After a restart of the tasks, the previous spec has the same image.
         tale.service.previous = Some(tale.service.editable_fields.clone());
         tale.seen();
         assert_eq!(target(&tale), Some((one, Some(at(30)))));
-        // A change that is newer than all that leads to the image before it.
+        // After a newer change, the target is the image that this change replaced.
         tale.change(20, &pinned("4"), StepState::Done, None);
         assert_eq!(target(&tale), Some((three, Some(at(20)))));
     }
@@ -504,12 +512,12 @@ mod tests {
         assert!(!undoes(&tale), "another tool deployed the current image");
     }
 
-    /// Returns `r/web:TAG` with the digest that the registry names for a build.
+    /// Returns `r/web:TAG` with the digest of the given build.
     fn build(tag: &str, build: &str) -> String {
         format!("r/web:{tag}@{}", digest_of(&pinned(build)).unwrap())
     }
 
-    /// The registry says which build a tag names.
+    /// Makes the registry resolve `tag` to the given build.
     fn named(tale: &mut HistorySample, tag: &str, build: &str) {
         let value = ResolvedImage::new(digest_of(&pinned(build)).unwrap(), None);
         tale.facts.learn(tag, Fact::Known { value, at: sample::NOW, via: FactSource::Registry });

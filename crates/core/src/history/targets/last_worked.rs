@@ -1,4 +1,4 @@
-//! The last deploy of a service that worked. Targets, plans and `status` all take it from here.
+//! Decides which deploy of a service worked last. Rollback targets, plans and `status` all take the answer from here.
 
 use super::standing::Standing;
 use crate::history::evidence::of_image;
@@ -13,14 +13,14 @@ use crate::world::World;
 
 pub(super) struct LastWorked<'p, 'a> {
     pub deploy: &'p Deploy<'a>,
-    /// Set if its image has worked, with whatever parts.
+    /// True if the deploy's image has worked, with any task template.
     pub by_image: bool,
-    /// Its copy, if that has worked as a whole, or may have.
+    /// The deploy's revision, if it has a copy and has or may have worked as a whole.
     pub revision: Option<&'p Revision>,
 }
 
-/// Finds the newest earlier deploy that worked. With `copies`, the judged revisions by their indexes, it is one that would work again
-/// for a failing service. Without, only images count.
+/// Finds the newest earlier deploy that worked. For a failing service, pass the result of `revisions_by_copy` as
+/// `copies` to get a deploy that would work again. If `copies` is empty, only images are judged.
 pub(super) fn last_that_worked<'p, 'a>(
     past: &'p Past<'a>,
     copies: &'p [Revision],
@@ -34,21 +34,21 @@ pub(super) fn last_that_worked<'p, 'a>(
     let images = past.images().into_iter().filter(|deploy| !is_present_build(deploy.image));
     let worked = images.filter(|deploy| Standing::of_image(past, deploy).has_worked());
 
-    // A crash loop soon pushes the proof out of the task history, so the previous spec needs none.
+    // A crash loop soon pushes the proof out of the task history, so the previous spec needs no proof.
     let is_unproven = |(_, revision): &(_, &Revision)| is_unproven_previous(revision);
     let proven = with_copies().find(|(_, revision)| Standing::of_whole(revision).has_worked());
     let whole = proven.or_else(|| with_copies().next().filter(is_unproven)).map(|(deploy, revision)| {
         let newest = worked.clone().find(|other| same(other.image, deploy.image));
         LastWorked { deploy: newest.unwrap_or(deploy), by_image: newest.is_some(), revision: Some(revision) }
     });
-    // No image alone brings its other parts back.
+    // Restoring only an image would not bring back the revision's other parts.
     if whole.as_ref().is_some_and(|whole| whole.has_other_parts(copies)) {
         return whole;
     }
 
     let image = worked.clone().next().map(|deploy| LastWorked { deploy, by_image: true, revision: None });
     let is_usable = |whole: &LastWorked<'_, '_>| match &image {
-        // If that image has failed with the present parts, an older one alone would likely fail too.
+        // If that image has failed with the current spec parts, an older image alone would probably fail too.
         Some(image) if failure_with_present_parts(copies, image.deploy.image).is_none() => {
             same(whole.deploy.image, image.deploy.image)
         }
@@ -72,27 +72,29 @@ pub(super) fn is_unproven_previous(revision: &Revision) -> bool {
         && !revision.is_rolled_back
 }
 
-/// An image that worked with other parts may have failed with those that the service has.
+/// Returns an earlier revision in which `image` failed with the service's current spec parts. The same image may have
+/// worked with other parts.
 pub(super) fn failure_with_present_parts<'p>(copies: &'p [Revision], image: &str) -> Option<&'p Revision> {
     let (present, earlier) = copies.split_first()?;
     let mut with_image = earlier.iter().filter(|revision| same(&revision.editable_fields.image, image));
     with_image.find(|revision| !present.has_other_parts(revision) && revision.verdict == RunVerdict::FailedHere)
 }
 
-/// Returns the present revision, and the copy of the last one that worked.
+/// Returns the current revision and the last revision that worked, or `None` if the latter has no copy.
 fn present_and_worked(past: &Past<'_>) -> Option<[Revision; 2]> {
     let copies = revisions_by_copy(past);
     let worked = last_that_worked(past, &copies, |image| is_named(image, past.service.image()))?.revision?;
     Some([copies[0].clone(), worked.clone()])
 }
 
-/// Returns whether a service had other parts when it last worked, and there is a copy of those.
+/// True if the service's last working revision has a copy, and differs from the current revision in more than the
+/// image.
 pub(crate) fn worked_with_other_parts(world: &World, service: &Service) -> bool {
     present_and_worked(&Past::of(world, service)).is_some_and(|[present, worked]| present.has_other_parts(&worked))
 }
 
-/// Returns the revision that a failing service would go back to, if the next write may take its last copy: a crash loop pushes its
-/// tasks out.
+/// Returns the revision that a failing service would be rolled back to, if the next write may destroy its last copy. A
+/// crash loop pushes out the revision's tasks, which leaves only the previous spec.
 pub(crate) fn only_in_previous_spec(past: &Past<'_>) -> Option<Revision> {
     let before = past.deploys.get(1).filter(|before| before.is_previous_spec() && past.service.has_new_revision())?;
     let [present, worked] = present_and_worked(past)?;
@@ -108,21 +110,22 @@ pub(crate) fn only_in_previous_spec(past: &Past<'_>) -> Option<Revision> {
 /// What changed in a failing service since the last revision that worked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RevisionChange {
-    /// The difference: `image 1.0.0 → 1.1.0 · environment DB_URL`.
+    /// A description such as `image 1.0.0 → 1.1.0 · environment DB_URL`.
     pub words: String,
-    /// Set if more than the image changed.
+    /// True if anything besides the image changed.
     pub has_parts: bool,
-    /// The time at which that revision was replaced.
+    /// When the last working revision was replaced, if known.
     pub at: Option<Time>,
 }
 
-/// Describes what changed in a failing service since the last revision that worked; `None` if it is well, or that is not known.
+/// Describes what changed in a failing service since the last revision that worked. Returns `None` if the service is
+/// healthy, or no working revision is known.
 pub fn changed_since_good(world: &World, service: &Service) -> Option<RevisionChange> {
     let [present, worked] = world.is_unsettled(service).then(|| present_and_worked(&Past::of(world, service)))??;
     is_failing(world, service, &present).then(|| RevisionChange {
         words: worked.describe_change(&present),
         has_parts: worked.has_other_parts(&present),
-        // A release knows when it worked, and not when it was replaced.
+        // A release records when it worked, but not when it was replaced.
         at: worked.last.filter(|_| !matches!(worked.source, CandidateSource::Release(_))),
     })
 }

@@ -1,16 +1,16 @@
-//! The names by which an operator takes a part of a rollback, or leaves it out.
+//! Matches the names with which an operator includes a spec part in a rollback, or excludes it.
 
 use crate::history::field_word;
 use crate::swarm::PartKey;
 
-/// A part of one service.
+/// A part of one service's spec, with the names by which an operator can select it.
 pub struct NamedPart<'a> {
-    /// The service's whole name, and that within its stack.
+    /// The service's full name and its name within the stack, such as `shop_api` and `api`.
     pub service: [&'a str; 2],
     pub key: &'a PartKey,
-    /// What a plan calls it: `environment`, `secret`, `memory`.
+    /// The word that a plan shows for the part, such as `environment`, `secret` or `memory`.
     pub word: &'a str,
-    /// The secrets, configs or volumes that it refers to.
+    /// The names of the secrets, configs or volumes that the part refers to.
     pub referred: &'a [&'a str],
 }
 

@@ -1,4 +1,5 @@
-//! The list that an operator chooses a rollback from: the candidates, with a row for each revision of which the engine has a copy.
+//! Builds the list from which an operator chooses a rollback target. It has a row for each candidate image, or for each
+//! revision of the image if Docker has copies.
 
 use std::cmp::Reverse;
 
@@ -19,7 +20,7 @@ use crate::time::Time;
 use crate::timeline::RunVerdict;
 use crate::world::World;
 
-/// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
+/// Lists the rollback candidates in the order of [`earlier`], with a separate row for each revision of an image.
 pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time) -> Vec<RollbackCandidate> {
     let images = earlier(world, service, facts, now);
     let past = Past::of(world, service);
@@ -37,7 +38,8 @@ pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time)
     rows
 }
 
-/// Puts a list into the order that people read: what the service had by its last use, then the tags that it never had.
+/// Sorts candidates for display: the current revision, then earlier revisions by their last use, then the tags that the
+/// service never had.
 pub fn newest_first(mut rows: Vec<RollbackCandidate>) -> Vec<RollbackCandidate> {
     rows.sort_by_key(|row| {
         let is_tag = row.source == CandidateSource::Registry;
@@ -46,7 +48,8 @@ pub fn newest_first(mut rows: Vec<RollbackCandidate>) -> Vec<RollbackCandidate> 
     rows
 }
 
-/// Returns a row for each revision with an image; the image itself if there is none.
+/// Returns a row for each revision that has this image. If there is no such revision, returns one row for the image
+/// alone.
 fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<RollbackCandidate> {
     let own: Vec<usize> =
         (0..all.len()).filter(|at| same(&all[*at].editable_fields.image, &image.editable_fields.image)).collect();
@@ -61,9 +64,10 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
         let other_parts = has_other_parts.then(|| all[0].part_names(revision).iter().map(|name| clean(name)).collect());
         let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, other_parts });
         let mut row = RollbackCandidate { is_now, copy, ..image.clone() };
-        // What is known of an image is not known of each template that it ran with.
+        // The outcome of an image does not apply to every template that it ran with.
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
-            // A revision that never got its image has no share in the runs of that. A bare tag may even have named another build.
+            // A revision whose image could not be pulled gets no credit for the image's runs. A tag without a digest
+            // may even have pointed to another build.
             row.fared = outcome(revision.verdict, &row, is_alone && !revision.lacked_image);
         }
         row.is_rolled_back = revision.is_rolled_back;
@@ -77,7 +81,8 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
     own.iter().map(row).collect()
 }
 
-/// Returns a row for a recorded revision without a copy, unless the list has it, or says so of its image already.
+/// Returns a row for a recorded revision that no longer has a copy. Returns `None` if the revision is already listed,
+/// or if the row of its image already shows that no copy is left.
 fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate]) -> Option<RollbackCandidate> {
     let hash = seen.template.as_ref().filter(|_| !all.iter().any(|revision| revision.is_seen_in(seen)))?;
     let id =
@@ -103,7 +108,8 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
     })
 }
 
-/// Returns how a revision fared. The outcome of its image says more, if it agrees and no other revision has a share in it.
+/// Converts a revision's verdict to an outcome. The image's more detailed outcome is used if it agrees with the
+/// verdict, and `is_alone` says that no other revision contributed to it.
 fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> ImageRunOutcome {
     match (verdict, image.fared) {
         (_, ImageRunOutcome::Runs) if image.is_now => ImageRunOutcome::Runs,
@@ -119,8 +125,8 @@ fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> Im
     }
 }
 
-/// Returns whether a rollback that keeps the image of a service has other parts to offer. It costs little if the template never
-/// changed, so that it can be asked whenever the cursor moves.
+/// True if a rollback that keeps the service's image has other spec parts to offer. The check is cheap if the template
+/// never changed, so it can run on every cursor move.
 pub fn offers_parts(world: &World, service: &Service) -> bool {
     let is_other = |task: &Task| task.rest.as_deref().is_some_and(|text| *text != service.template);
     (service.compared.is_some() || world.tasks(&service.id).iter().any(is_other))

@@ -1,4 +1,4 @@
-//! What the deploys and hotfixes in the journal have left in a service, and what it had before them.
+//! Looks up what pinnace's stack deploys and hotfixes left in a service, and what the service had before them.
 
 use std::time::Duration;
 
@@ -12,10 +12,11 @@ use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
 use crate::world::World;
 
-/// How long after its change a removal may be noticed.
+/// How long after the end of a change a service's removal may be noticed and still be attributed to the change.
 const NOTICED: Duration = Duration::from_secs(10);
 
-/// Returns what a service had before a deploy or a hotfix; only the image if the engine has no copy of the rest.
+/// Returns the target that undoes a pinnace deploy or hotfix. The target has only the image if no copy of the earlier
+/// revision is left.
 pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> RollbackTarget {
     let ServiceChange { entry, image: step, .. } = *change;
     let mut all = revisions_in(past);
@@ -35,7 +36,7 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
     }
 }
 
-/// Returns the hotfixes that a service still has, as far as their records were read.
+/// Returns the hotfix edits that are still in a service's spec, based on the records read so far.
 pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
@@ -53,7 +54,8 @@ pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service:
     found
 }
 
-/// Returns whether a deploy of pinnace created or removed a service at that time, or may have while its record is not read.
+/// True if a pinnace deploy created or removed the named service at the time `at`. A deploy whose record is unread also
+/// counts.
 pub(in crate::history) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
     world.history(group).newest_first().any(|ChangeEntry { ticket, record, .. }| {
         let was_open = ticket.created <= Some(at) && ticket.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
@@ -67,12 +69,13 @@ pub(in crate::history) fn is_by_deploy(world: &World, group: &GroupKey, service:
     })
 }
 
-/// Returns the last plan that created a service or gave it a spec, with the state of that step.
+/// Returns the last plan that created the service or set its spec, with the state of that step.
 pub(crate) fn last_step_on<'a>(history: &'a GroupHistory, service: &Service) -> Option<(&'a Plan, StepState)> {
     last_step(history, |step| step.name == service.name && (step.image().is_some() || step.creates_service()))
 }
 
-/// Returns how far the last deploy got that gave a service its present revision, or waited for that to work.
+/// Finds the last pinnace deploy that gave a service its current revision or waited for that revision to work, and
+/// returns the state of its step.
 pub(crate) fn last_deploy_of(world: &World, service: &Service) -> Option<StepState> {
     let is_meant = |step: &Step| match (step.object(), step.image().zip(step.rewrite())) {
         _ if step.name != service.name || step.watches_client() => false,
@@ -92,7 +95,7 @@ pub(crate) fn last_deploy_of(world: &World, service: &Service) -> Option<StepSta
 fn last_step(history: &GroupHistory, is_meant: impl Fn(&Step) -> bool) -> Option<(&Plan, StepState)> {
     history.steps().filter(|journaled| is_meant(journaled.step)).find_map(
         |JournaledStep { plan, step, state, .. }| {
-            // To pin what runs is a decision too.
+            // Pinning the running image needs no update, but is a decision too.
             let state = if step.action.is_active() { state } else { StepState::Done };
             (!matches!(state, StepState::Untouched | StepState::RolledBack)).then_some((plan, state))
         },

@@ -1,4 +1,4 @@
-//! What a service goes back to.
+//! Defines the target of a rollback: the image or the whole revision that a service gets back.
 
 use crate::history::past::earlier_fields::{fields_after, fields_before};
 use crate::history::past::{Deploy, Past, Source};
@@ -12,24 +12,27 @@ use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTarget {
-    /// The values of the editable fields that the rollback restores.
+    /// The image, platforms and other editable spec fields that the rollback restores.
     pub editable_fields: EditableFields,
     pub source: CandidateSource,
-    /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
+    /// The change that the rollback undoes. `None` if the rollback simply restores the target, regardless of who
+    /// replaced it.
     pub undoes: Option<ChangeId>,
-    /// The time at which the service last had the image, if known.
+    /// When the service last had the image, if known.
     pub at: Option<Time>,
-    /// The revision that is restored as a whole; `None` if only the image is.
+    /// The revision to restore as a whole. `None` if only the image is restored.
     pub revision: Option<Box<Revision>>,
 }
 
 impl RollbackTarget {
-    /// Returns when the service is last known to have had it. Its image may have stayed for longer than its other parts.
+    /// Returns when the service last had the target. The revision's time is preferred, because the image may have
+    /// stayed longer than the other parts.
     pub(crate) fn last_use(&self) -> Option<Time> {
         self.revision.as_ref().and_then(|revision| revision.last).or(self.at)
     }
 
-    /// Returns whether it is what the service had just before, so that nothing lies between.
+    /// True if the target matches the service's previous spec, so the rollback skips no deploy. Also true if there is
+    /// no previous spec.
     pub(crate) fn is_previous_spec(&self, service: &Service) -> bool {
         let Some(previous) = &service.previous else { return true };
         let has_template = self.revision.as_deref().is_none_or(|revision| match &service.compared {
@@ -39,7 +42,8 @@ impl RollbackTarget {
         has_template && is_named(&previous.image, &self.editable_fields.image)
     }
 
-    /// Names it as a plan's difference does.
+    /// Names the target by how its image differs from the service's, as a plan does. Returns "the earlier revision" if
+    /// the image is the same.
     pub(crate) fn name_beside(&self, service: &Service) -> String {
         if self.editable_fields.image == service.image() {
             return "the earlier revision".to_owned();
@@ -47,14 +51,15 @@ impl RollbackTarget {
         clean(&apart(&self.editable_fields.image, service.image()).0)
     }
 
-    /// Creates a target that restores an image alone, and undoes no change.
+    /// Creates a target that restores only an image, and undoes no particular change.
     pub(crate) fn of_image(editable_fields: EditableFields, source: CandidateSource, at: Option<Time>) -> Self {
         Self { editable_fields, source, undoes: None, at, revision: None }
     }
 }
 
 impl Past<'_> {
-    /// Returns the target that restores the image of a deploy alone, from the source that says most about it.
+    /// Returns a target that restores only the deploy's image, with the editable fields from the most informative
+    /// source.
     pub(crate) fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
         let service = self.service;
         let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));
@@ -97,7 +102,7 @@ impl From<&Revision> for RollbackTarget {
 }
 
 impl RollbackChoice {
-    /// Parses an operator's input: the id of a change or of a revision, otherwise an image.
+    /// Parses an operator's input as a change or a revision id. Anything else is taken as an image.
     pub fn read(text: &str, history: &GroupHistory) -> Self {
         match history.find(text) {
             Some(entry) => Self::Change(entry.ticket.change.clone()),

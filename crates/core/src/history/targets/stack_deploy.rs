@@ -1,7 +1,8 @@
-//! Which writes were one deploy: a change of pinnace, or the updates that another tool made together.
+//! Decides which service updates belong to one deploy of a stack: either a pinnace change, or updates that another tool
+//! made together. Start at `StackDeploy::of`.
 //!
-//! `docker stack deploy` writes every service, changed or not, and so overwrites the previous specs of the deploy before. The time of
-//! that one is then known only from tasks.
+//! `docker stack deploy` writes every service, changed or not, and so overwrites the previous specs from the deploy
+//! before. The time of that earlier deploy is then known only from tasks.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, POSSIBLE_DEPLOY, RECENT};
 use crate::world::World;
 
-/// Whether two writes by other tools were one deploy. Docker does not say.
+/// How likely it is that two updates by other tools belong to the same deploy. Docker does not record that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Together {
     No,
@@ -25,7 +26,8 @@ pub(crate) enum Together {
 }
 
 impl Together {
-    /// Decides by their times. The writes to other services of the stack may fill the pause between them.
+    /// Judges by their times whether two writes belong to the same deploy. `others` are the writes to the stack's other
+    /// services, which can bridge a gap between the two.
     pub(crate) fn of_writes(one: Time, other: Time, others: impl IntoIterator<Item = Time>) -> Self {
         if one.apart(other) <= CERTAIN_DEPLOY {
             return Self::Certainly;
@@ -42,7 +44,7 @@ impl Together {
         }
     }
 
-    /// Decides whether a service got its revision in the deploy of another.
+    /// Judges whether two services got their current revisions in the same deploy.
     pub(crate) fn of_services(world: &World, service: &Service, other: &Service) -> Self {
         Self::of_pasts(&Past::of(world, service), &Past::of(world, other))
     }
@@ -52,38 +54,42 @@ impl Together {
         if past.service.is_untouched_by_last_write() && !other.service.is_untouched_by_last_write() {
             return Self::No;
         }
-        // A second stack deploy would have overwritten the previous specs of the first.
+        // If there had been two stack deploys, the second would have overwritten the previous specs of the first.
         if is_by_stack_deploy(past) && is_by_stack_deploy(other) && own.apart(others) <= RECENT {
             return Self::Certainly;
         }
         match Self::of_writes(own, others, past.world.members(&past.group).filter_map(Service::last_update)) {
-            // The write that overwrote it may have been that deploy.
+            // The write that left this service unchanged may have been the other service's deploy.
             Self::Possibly if past.service.is_untouched_by_last_write() => Self::No,
             together => together,
         }
     }
 }
 
-/// The newest deploy of a stack.
+/// The newest deploy of a stack, with the services that it affected.
 #[derive(Default)]
 pub(crate) struct StackDeploy<'a> {
-    /// The change, if pinnace made it.
+    /// The id of the change, or `None` if another tool made the deploy.
     pub change: Option<&'a ChangeId>,
-    /// Set if that change was a stack file or a hotfix, and stands: it says all that it did.
+    /// True if pinnace deployed a stack file or a hotfix that is still in effect. The change's record then lists
+    /// everything that the deploy did.
     pub is_proposed: bool,
-    /// Set if that change restored a release, and stands.
+    /// True if the deploy restored a release and is still in effect.
     pub is_restore: bool,
-    /// The services that still have an image from it.
+    /// The services that still have an image from the deploy.
     pub updated: Vec<&'a Service>,
-    /// Those that it created, or of which it left the image.
+    /// The services that the deploy created, or edited without changing their image.
     pub edited: Vec<&'a Service>,
-    /// Those that Docker or the change itself took back.
+    /// The services that Docker or the change itself rolled back.
     pub taken_back: Vec<&'a Service>,
 }
 
 impl<'a> StackDeploy<'a> {
+    /// Finds the newest deploy of a group, by pinnace or by another tool.
+    ///
     /// # Errors
-    /// The queries that must be answered first.
+    ///
+    /// Returns the queries that must be answered first.
     pub fn of(world: &'a World, group: &GroupKey) -> Result<Self, BTreeSet<FactQuery>> {
         let history = world.history(group);
         let (mut deploy, mut ended) = (Self::default(), None);
@@ -97,7 +103,8 @@ impl<'a> StackDeploy<'a> {
                 } else if found.is_proposed {
                     deploy = found;
                 }
-                // A rollback that did not finish leaves the rest of a stack file's deploy to the next one.
+                // An unfinished rollback leaves the rest of a stack file's deploy to the next rollback, so keep looking
+                // for that deploy.
                 if entry.ticket.labels.state == ChangeState::Done
                     || entry.record.as_ref().is_some_and(|record| !record.plan.is_rollback())
                 {
@@ -131,7 +138,8 @@ impl<'a> StackDeploy<'a> {
         Ok(deploy)
     }
 
-    /// `None` if the change gave no service another revision, as a restart or a scaling does.
+    /// Builds the deploy that a pinnace change made. Returns `None` if the change gave no service a new revision, as
+    /// with a restart or scaling.
     fn of_change(world: &'a World, entry: &'a ChangeEntry) -> Option<Self> {
         let mut deploy = Self { change: Some(&entry.ticket.change), ..Self::default() };
         for placed in entry.record.as_ref()?.plan.image_updates() {
@@ -151,7 +159,7 @@ impl<'a> StackDeploy<'a> {
     }
 }
 
-/// Iterates over the deploys of a service from the last one that was more than a restart.
+/// Iterates over a service's deploys, newest first, skipping the latest entries that may be mere restarts.
 fn from_last<'p, 'a>(past: &'p Past<'a>) -> impl Iterator<Item = &'p Deploy<'a>> {
     past.deploys.iter().skip_while(|deploy| deploy.may_be_restart() && deploy.rollback.is_none())
 }
@@ -164,7 +172,7 @@ fn before_last<'p, 'a>(past: &'p Past<'a>) -> Option<&'p Deploy<'a>> {
     from_last(past).nth(1)
 }
 
-/// Returns whether Docker took the last deploy back, or the service is back on the revision from before one that failed.
+/// True if Docker rolled back the last deploy, or the service is back on the revision from before a failed deploy.
 fn is_taken_back(past: &Past<'_>) -> bool {
     let last = last(past);
     if last.rollback == Some(RollbackBy::Docker) || (past.service.is_relabelled() && past.service.rollback().is_some())
@@ -176,7 +184,8 @@ fn is_taken_back(past: &Past<'_>) -> bool {
     last.traces.is_empty() && has_returned && before_last(past).is_some_and(|before| before.tasks().any(Task::failed))
 }
 
-/// Returns the time of a service's last deploy. One that was taken back has the time at which it came.
+/// Returns when a service was last deployed. If that deploy was rolled back, returns the time of the deploy and not of
+/// the rollback.
 fn deployed_at(past: &Past<'_>) -> Time {
     let service = past.service;
     let last = last(past);
@@ -188,7 +197,8 @@ fn deployed_at(past: &Past<'_>) -> Time {
         return before.at;
     }
     if service.has_scheduler() && last.traces.is_empty() {
-        // Its first task starts only at its next turn. The deploy came before that, when the other services were written.
+        // A scheduled service starts its first task only at its next scheduled run. The deploy happened earlier, when
+        // the other services were written.
         let others = past.world.members(&past.group).filter(|other| !other.has_scheduler());
         let written = others.filter_map(Service::last_update).filter(|at| (before.at..=last.at).contains(at));
         return written.max().unwrap_or(last.at);

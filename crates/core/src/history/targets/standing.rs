@@ -1,4 +1,4 @@
-//! How an earlier deploy is judged, for its image and as a whole, and which ones a rollback must not skip unasked.
+//! Judges earlier deploys as rollback targets, and finds those that a rollback must not skip without asking.
 
 use crate::history::evidence::of_image;
 use crate::history::evidence::revisions::{has_own_trouble, revision_of};
@@ -10,7 +10,7 @@ use crate::swarm::UpdateState;
 use crate::timeline::limits::SETTLED;
 use crate::timeline::{Clue, RunVerdict};
 
-/// What an earlier deploy is worth as a target.
+/// Whether an earlier deploy worked, which decides whether it is a good rollback target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
     Worked,
@@ -21,10 +21,10 @@ pub(crate) enum Standing {
 }
 
 impl Standing {
-    /// Judges the image of a deploy, with whatever templates it had.
+    /// Judges a deploy by its image alone, across all task templates that the image ran with.
     pub(in crate::history) fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
         if let Some(rollback) = past.rollback_of(deploy) {
-            // A change that failed may have taken it back for the sake of another service.
+            // A failed change may have rolled this deploy back only because of another service.
             if !rollback.is_of_undone_change() || !has_own_trouble(past.world, past.service) {
                 return Self::RolledBack;
             }
@@ -41,7 +41,7 @@ impl Standing {
         }
     }
 
-    /// Judges a deploy as a whole, by the copy of its revision.
+    /// Judges a deploy by its whole revision, not just its image.
     pub(super) fn of_whole(revision: &Revision) -> Self {
         match revision.verdict {
             RunVerdict::FailedHere => Self::Failed,
@@ -52,21 +52,22 @@ impl Standing {
         }
     }
 
-    /// A proof is no reason to go back past a deploy that likely worked.
+    /// True if the deploy worked or likely worked. A rollback should not skip a likely success to reach an older,
+    /// proven one.
     pub(super) fn has_worked(self) -> bool {
         matches!(self, Self::Worked | Self::LikelyWorked)
     }
 }
 
-/// A deploy between the present one and a target.
+/// A deploy that a rollback would skip, because it lies between the current deploy and the target.
 pub(crate) struct PassedDeploy<'p, 'a> {
     pub deploy: &'p Deploy<'a>,
     pub standing: Standing,
-    /// Set if a rollback must not pass it unasked.
+    /// True if the deploy may have worked, so a rollback must ask before skipping it.
     pub may_have_worked: bool,
 }
 
-/// Lists the deploys that a rollback to a target passes, the newest first.
+/// Lists the deploys that a rollback to `target` would skip, newest first.
 pub(crate) fn passed<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Vec<PassedDeploy<'p, 'a>> {
     let mut all = Vec::new();
     for deploy in &past.deploys[1..] {
@@ -90,7 +91,7 @@ pub(crate) fn passed<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Vec
         } else {
             continue;
         };
-        // It was replaced before it could have settled.
+        // A deploy that was replaced before it could settle is not worth asking about.
         let is_brief = deploy.tasks().next().is_some()
             && deploy.until < Some(deploy.at.after(SETTLED))
             && deploy.rollout != Some(&UpdateState::Completed);
@@ -109,12 +110,14 @@ fn may_have_worked(standing: Standing, rollout: Option<&UpdateState>, is_previou
     }
 }
 
-/// Returns whether a deploy may have had parts of its own, and the journal does not know better how it ended.
+/// True if a deploy may have changed spec parts besides the image, and the journal has no better information about its
+/// outcome.
 fn is_edit(deploy: &Deploy<'_>) -> bool {
     deploy.is_previous_spec() || (deploy.images().is_none() && deploy.change.is_none())
 }
 
-/// Docker also completes a rollout whose tasks crash after its monitor period.
+/// True if the journal or the tasks show that a deploy failed. The rollout state is ignored, because Docker also
+/// completes a rollout whose tasks crash after the monitor period.
 fn has_failed(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
     if deploy.change.is_some_and(|change| change.state == StepState::Failed) {
         return true;

@@ -1,5 +1,9 @@
-//! What a process that watches a cluster records on its machine: events that no change explains, images that others deployed,
-//! registries that do not answer, and the time in which it watched. The console and `record --follow` share this.
+//! Decides what a process records while it watches a cluster. The console and `record --follow` share this code.
+//!
+//! The local log receives the events that pinnace did not cause, the images that other tools deployed, registry outages
+//! and the watched periods. Releases are stored in the swarm.
+//!
+//! Start at [`Recorder::look`]. `registries.rs` tracks which registries are reachable.
 
 mod registries;
 
@@ -19,69 +23,70 @@ use crate::swarm::{ChangeId, GroupKey, HealthState, Probe, ServiceId};
 use crate::time::Time;
 use crate::world::{ConnectionState, Observation, World};
 
-/// The interval between two checks for deploys, and how long a service must run well before its image is recorded: a task
-/// that has just started may still fail.
+/// The interval between checks for external deploys. A service must also be healthy for this long before its image is
+/// recorded, because a new task may still fail.
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// The least interval between two checks for events: with thousands of services each takes a moment.
+/// The minimum interval between checks for events. With thousands of services, each check takes noticeable time.
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The longest time that a check for events waits for an operator, whose keys come first.
+/// The interval between checks for events while an operator is typing, because key presses take priority.
 const DELAYED: Duration = Duration::from_secs(5);
 
-/// The interval at which the watch itself is recorded: a little less than the time between two ticks of a console at rest.
+/// How often pinnace records that it is still watching. This is slightly shorter than the tick of an idle console.
 const WATCHED: Duration = Duration::from_secs(50);
 
-/// The interval at which the cause of a lasting failure is queried again.
+/// How long to wait before repeating the query for the cause of a lasting failure.
 pub const ASK_AGAIN: Duration = Duration::from_secs(300);
 
-/// The time after the last key during which the operator counts as active.
+/// How long an operator counts as active after the last key press.
 pub const IN_USE: Duration = Duration::from_secs(15 * 60);
 
-/// The time after the last key during which a cluster is read every few seconds although nothing happens in it.
+/// How long after the last key press even a quiet cluster is polled every few seconds.
 const READ_CLOSELY: Duration = Duration::from_secs(2 * 60);
 
-/// Something to write: releases in the swarm, and the rest on this machine.
+/// A write or a check that is due, for the caller to carry out. Releases go to the swarm, and everything else to this
+/// machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Recording {
-    /// Events of the cluster that no change explains.
+    /// Log these events, which pinnace did not cause.
     Events(Vec<ExternalEvent>),
-    /// That the swarm with this id is being watched; answered by [`Observation::Unwatched`].
+    /// Record that the swarm with this id is being watched. The answer is [`Observation::Unwatched`].
     Watched(String),
-    /// External deploys: a record for each group, still without an id and an operator.
+    /// Log these external deploys, one record per group. The records still lack an id and an operator.
     Deploys(Vec<ChangeRecord>),
-    /// Groups that may have come to a new release.
+    /// Check whether each of these groups needs a new release.
     Releases(Vec<Capture>),
-    /// Whether the key or releases are gone, which writes nothing; answered by [`Observation::ReleaseLoss`].
+    /// Check whether releases or their encryption key were deleted. This writes nothing, and the answer is
+    /// [`Observation::ReleaseLoss`].
     LossCheck,
 }
 
-/// How far the recording of one cluster has got.
+/// Tracks what has been recorded about one cluster, and when the next checks are due.
 #[derive(Clone, Debug, Default)]
 pub struct Recorder {
-    /// The registries that the cluster's services run from.
+    /// Tracks whether the registries of the cluster's images are reachable.
     pub registries: RegistryWatch,
-    /// The time of the last check for deploys.
+    /// When external deploys were last checked for.
     looked: Option<Time>,
-    /// The time of the last check for events.
+    /// When events were last checked for.
     events_looked: Option<Time>,
-    /// The time at which it was last recorded that the cluster is watched.
+    /// When pinnace last recorded that it is watching the cluster.
     watched: Option<Time>,
     has_news: bool,
     queries: BTreeSet<FactQuery>,
-    /// The image that was last passed on, by the id of its service.
+    /// The image that was last recorded for each service, so that no deploy is recorded twice.
     images: BTreeMap<ServiceId, String>,
-    /// The services that were in trouble at the last check.
     health: HealthWatch,
-    /// What was last passed on of each group, with its epoch.
+    /// The last capture of each group with its release epoch, so that an unchanged group is not submitted again.
     captures: BTreeMap<GroupKey, (u64, Capture)>,
-    /// The epoch of the last check for lost releases.
+    /// The value of `World::loss_epoch` at the last check for deleted releases.
     loss_epoch: Option<u64>,
 }
 
 impl Recorder {
-    /// Adds what happened without pinnace to the world's history, and returns what is due to be written. Set `is_at_keys` while an
-    /// operator types.
+    /// Adds new external events to the world, and returns the writes and checks that are due. Set `is_at_keys` while an
+    /// operator is typing, to check less often.
     pub fn look(
         &mut self,
         world: &mut World,
@@ -103,10 +108,11 @@ impl Recorder {
         if is_due {
             self.looked = Some(now);
         }
-        // With a key the check reads releases, which a console that has just opened does not.
+        // If the encryption key exists, the check has to read releases, which a console avoids right after it starts.
         if is_due || (is_live && world.knows_journal() && !world.is_checking && !world.keeps_releases()) {
             let has_changed = self.loss_epoch.replace(world.loss_epoch()) != Some(world.loss_epoch());
-            // No event shows that a verb has reported deleted releases.
+            // No event shows that a command has already reported the deleted releases, so a known loss is checked
+            // again.
             if has_changed || (is_due && world.release_loss().is_some()) {
                 due.push(Recording::LossCheck);
             }
@@ -116,7 +122,7 @@ impl Recorder {
             for (group, _) in world.groups() {
                 let (mut found, _) = fresh(world, group, now, MINUTE, "");
                 found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.editable_fields.image));
-                // Watching asks no probe, and without one it is not known that such a service works.
+                // Watching runs no probes, so a service that has a probe is not known to work.
                 found.retain(|deploy| world.services.get(&deploy.service_id).and_then(Probe::of_label).is_none());
                 if !found.is_empty() {
                     self.images.extend(
@@ -145,20 +151,22 @@ impl Recorder {
         (!due.is_empty()).then_some(Recording::Releases(due))
     }
 
-    /// Returns whether news waits for the next check for events.
+    /// True if the last check for events was postponed, so new events may be waiting.
     pub fn has_news(&self) -> bool {
         self.has_news
     }
 
-    /// Returns the queries for the records that say who edited services last, as of the last check for events.
+    /// Returns the queries that the last check for events left open, such as the records that show who edited a
+    /// service.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         &self.queries
     }
 
-    /// Adds the new events to the world and returns them; none if the last check was within `interval`.
+    /// Adds new events to the world and returns them. Does nothing if the last check was less than `interval` ago.
     fn events(&mut self, world: &mut World, now: Time, interval: Duration) -> Vec<ExternalEvent> {
         if world.link != ConnectionState::Live {
-            // Once the connection is back, the services may be read before the changes that explain them.
+            // After a reconnect, services may be read before the changes that explain them, so the next check has to
+            // wait.
             self.events_looked = Some(now);
             return Vec::new();
         }
@@ -178,7 +186,8 @@ impl Recorder {
     }
 }
 
-/// Returns queries for the images that tasks could not get. They are repeated after a while, because the image may exist by now.
+/// Returns queries for the images that tasks failed to pull. Old answers are renewed, because the image may have been
+/// pushed since.
 pub fn failed_image_queries(world: &World, facts: &mut Facts, now: Time) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     for image in world.failed_images() {
@@ -192,10 +201,10 @@ pub fn failed_image_queries(world: &World, facts: &mut Facts, now: Time) -> BTre
     wants
 }
 
-/// Returns whether the counts of a cluster are read every few seconds, not every minute: shortly after the start or a key, and for
-/// longer while something is wrong or changes in it.
+/// True if a cluster's task counts should be polled every few seconds instead of every minute. That applies shortly
+/// after startup or a key press, and for longer while something is unhealthy or changing.
 pub fn reads_closely(world: &World, unused_for: Duration) -> bool {
-    // What no longer exists does not change.
+    // A service that no longer exists does not change.
     let is_changing = |state: HealthState| {
         state != HealthState::Missing
             && (state.is_trouble() || matches!(state, HealthState::Updating | HealthState::Starting))

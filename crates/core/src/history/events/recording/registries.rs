@@ -1,4 +1,4 @@
-//! The registries that services run from, and whether they answer this machine.
+//! Tracks whether this machine can reach the registries of the cluster's images.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,44 +10,44 @@ use crate::swarm::Service;
 use crate::time::Time;
 use crate::world::{Observation, World};
 
-/// The time after which another failure of a registry counts.
+/// The minimum time between two failures of a registry for them to count separately.
 const APART: Duration = Duration::from_secs(10);
 
-/// The failures of a registry to answer, one after another.
+/// A series of consecutive failures to reach a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryOutage {
-    /// The time of the first failure.
+    /// When the first request failed.
     pub since: Time,
-    /// Set if it may have begun before: the registry never answered this process.
+    /// True if the registry has never answered this process, so the outage may have begun earlier.
     pub or_earlier: bool,
-    /// The cause of the newest failure.
+    /// The error of the most recent failed request.
     pub why: String,
-    /// The time of the newest failure that was counted.
+    /// When the last counted failure happened. Failures less than `APART` after it are not counted.
     last: Time,
-    /// Set after two failures that are at least ten seconds apart; a single one may be chance.
+    /// True after two failures at least ten seconds apart. A single failure may be a glitch.
     is_lasting: bool,
-    /// True if the engine got an answer from it since: only this machine does not reach it.
+    /// True if the Docker engine has reached the registry since the failure, so only this machine is affected.
     is_local: bool,
 }
 
-/// What is known about the registries of one cluster, each by its host.
+/// The reachability of the registries that one cluster uses, by host name.
 #[derive(Clone, Debug, Default)]
 pub struct RegistryWatch {
     unreachable: BTreeMap<String, RegistryOutage>,
     answered: BTreeSet<String>,
-    /// Those that services run from.
+    /// The hosts of the registries that the services' images come from.
     watched: BTreeSet<String>,
-    /// Cleared when the services may run from other registries than the watched ones.
+    /// False if the services may have changed since the set of watched registries was computed.
     is_current: bool,
 }
 
 impl RegistryWatch {
-    /// Notes an observation of the cluster.
+    /// Marks the set of watched registries as outdated, unless the observation is only about tasks.
     pub fn see(&mut self, seen: &Observation) {
         self.is_current &= matches!(seen, Observation::Tasks { .. } | Observation::Running { .. });
     }
 
-    /// Returns the hosts to watch from now on, if the services run from other registries than before.
+    /// Returns the registry hosts to watch if they have changed since the last call, and otherwise `None`.
     pub fn new_hosts(&mut self, world: &World) -> Option<BTreeSet<String>> {
         if !world.is_painted() || std::mem::replace(&mut self.is_current, true) {
             return None;
@@ -65,8 +65,9 @@ impl RegistryWatch {
         Some(hosts)
     }
 
-    /// Notes whether a registry answered; `down` is the reason if it did not. Returns whether a lasting outage began or ended, and
-    /// then removes the facts that no longer hold.
+    /// Records the result of a request to a registry. `down` is the error, or `None` if the registry answered.
+    ///
+    /// Returns true if a lasting outage began or ended. In that case, outdated facts about the registry are removed.
     pub fn note(&mut self, facts: &mut Facts, host: &str, now: Time, down: Option<&str>) -> bool {
         let Some(why) = down else {
             self.answered.insert(host.to_owned());
@@ -87,7 +88,7 @@ impl RegistryWatch {
         };
         let outage = self.unreachable.entry(host.to_owned()).or_insert(first);
         why.clone_into(&mut outage.why);
-        // Several look-ups at the same time meet the same failure.
+        // Concurrent lookups all hit the same failure, so they count once.
         if now.since(outage.last) < APART {
             return false;
         }
@@ -99,7 +100,7 @@ impl RegistryWatch {
         began
     }
 
-    /// Adds an answer to the facts, and notes what it says about its registry.
+    /// Adds the result of a lookup to `facts`, and records whether the image's registry was reachable.
     pub fn learn(&mut self, facts: &mut Facts, learned: FactUpdate) {
         if let FactUpdate::Image(reference, fact) = &learned
             && let Ok(ImageRef { host, .. }) = ImageRef::parse(reference)
@@ -107,7 +108,7 @@ impl RegistryWatch {
             let engine_reaches_it = match fact {
                 Fact::Failed { why, at } if why.is_server_error() || matches!(why, LookupError::Unreachable(_)) => {
                     self.note(facts, &host, *at, Some(&why.text()));
-                    // The engine was asked too.
+                    // A failed lookup was also tried through the engine.
                     Some(false)
                 }
                 Fact::Known { at, via: FactSource::Registry, .. } => {
@@ -124,19 +125,20 @@ impl RegistryWatch {
         facts.take(learned);
     }
 
-    /// Returns the first registry in use that did not answer twice in a row, with its outage.
+    /// Returns the host and outage of the first registry in use that failed twice in a row. Registries that the engine
+    /// still reaches are skipped.
     pub fn outage(&self) -> Option<(&str, &RegistryOutage)> {
         let mut all = self.unreachable.iter().map(|(host, outage)| (host.as_str(), outage));
         all.find(|(host, outage)| outage.is_lasting && !outage.is_local && self.watched.contains(*host))
     }
 
-    /// Returns whether each registry that services run from answers this machine.
+    /// Returns a `reachable` or `unreachable` event for each registry in use whose state is known.
     pub(super) fn events(&self, now: Time) -> Vec<ExternalEvent> {
         let of_host = |host: &String| {
             let (condition, at, cause) = match self.unreachable.get(host) {
                 Some(outage) if outage.is_lasting => ("unreachable", outage.since, outage.why.clone()),
                 None if self.answered.contains(host) => ("reachable", now, String::new()),
-                // One failure may be chance, and without an answer nobody asked yet.
+                // A single failure may be a glitch, and a registry without any result has not been queried yet.
                 Some(_) | None => return None,
             };
             let what = ExternalEventKind::Registry { host: host.clone(), condition: condition.to_owned(), cause };
