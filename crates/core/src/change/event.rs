@@ -61,7 +61,6 @@ impl StepPhase {
         if self == Self::Converge && stops { "stopping" } else { self.label() }
     }
 
-    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -79,7 +78,6 @@ pub struct TaskLine {
     pub slot: Option<u64>,
     /// The node's host name; empty if the task has no node, or an unknown one.
     pub node: String,
-    /// The task's state as Docker reports it, such as `running`.
     pub state: String,
     /// Docker's error message for the task; empty if there is none.
     pub error: String,
@@ -255,7 +253,6 @@ pub enum ChangeEventKind {
         release: u64,
     },
     Ended {
-        /// The outcome, which is always a terminal state.
         state: ChangeState,
         /// The summary line that is stored in the ticket.
         text: String,

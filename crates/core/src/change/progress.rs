@@ -32,11 +32,9 @@ pub struct StepProgress {
     pub direction: Direction,
     /// When the step's latest update or rollback ended; `None` while it is in progress.
     pub ended: Option<Time>,
-    /// The tasks as last observed.
     pub tasks: Vec<TaskLine>,
     /// Whether a new task has started; `None` if no tasks were observed, as after a takeover.
     pub has_started: Option<bool>,
-    /// Docker's update state and message, as last observed.
     pub update: String,
     pub wait: Option<Wait>,
     /// Why the step failed, and what the operator can do.
@@ -131,11 +129,8 @@ pub struct Progress {
     pub steps: Vec<StepProgress>,
     /// The change's number within its group; 0 until the change is claimed.
     pub seq: u64,
-    /// The operator who applies the change.
     pub by: String,
-    /// When the first event happened; `None` if the change has not begun.
     pub begun: Option<Time>,
-    /// The question that is waiting for the operator's answer.
     pub asking: Option<Question>,
     /// The question that was open when the change was detached.
     left_open: Option<Question>,
@@ -156,7 +151,6 @@ pub struct Progress {
     pub ended: Option<(ChangeState, String)>,
     /// The number of the release that was stored after the change.
     pub release: Option<u64>,
-    /// True if the operator asked to roll back all steps.
     pub ordered_back: bool,
     /// True once all steps that have begun are to be rolled back.
     pub going_back: bool,
@@ -191,7 +185,6 @@ impl Progress {
         }
     }
 
-    /// Returns the state of each step, in the plan's order.
     pub fn letters(&self) -> Vec<StepState> {
         self.steps.iter().map(|step| step.state).collect()
     }

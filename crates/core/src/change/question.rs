@@ -56,7 +56,6 @@ impl Question {
         }
     }
 
-    /// Returns the commands that the operator may answer with.
     pub fn choices(&self) -> &'static [OperatorCommand] {
         match self {
             Self::RollbackFailed => &[OperatorCommand::RollBack, OperatorCommand::KeepAsIs],

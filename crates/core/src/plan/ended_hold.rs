@@ -9,7 +9,6 @@ use crate::text::sanitize::clean;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedHold {
     pub change: ChangeId,
-    /// The name of the held service.
     pub service: String,
     /// True if the hold is still in the service's spec; false if another tool has overwritten it.
     pub stands: bool,

@@ -69,7 +69,6 @@ pub enum Goal {
     /// in memory.
     #[serde(skip)]
     Deploy { group: GroupKey, proposal: Arc<Proposal> },
-    /// Changes the number of replicas of services.
     Scale {
         group: GroupKey,
         /// The wanted number of replicas, by service name.
@@ -83,7 +82,6 @@ pub enum Goal {
         nodes: Vec<NodeId>,
         action: NodeAction,
     },
-    /// Sets or removes labels of a node.
     Labels { group: GroupKey, node: NodeId, labels: NodeLabels },
 }
 

@@ -53,7 +53,6 @@ impl PlanKind {
         }
     }
 
-    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -112,7 +111,6 @@ pub struct Plan {
     /// Which services were failing or serving when the plan was made; not part of the id.
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
-    /// The errors, warnings and infos that came up during planning.
     pub findings: Vec<Finding>,
     /// Keys that a newer pinnace wrote. They are kept when the plan is written again.
     #[serde(flatten)]
@@ -157,14 +155,12 @@ pub struct Acceptance {
 /// An image step together with its index in the plan.
 #[derive(Clone, Copy, Debug)]
 pub struct PlacedImageStep<'a> {
-    /// The step's index in the plan.
     pub at: usize,
     pub step: &'a Step,
     pub image: &'a ImageStep,
 }
 
 impl Plan {
-    /// Creates a plan without steps, in the oldest format.
     pub(crate) fn empty(group: GroupKey, kind: PlanKind, created: Time) -> Self {
         Self {
             v: FIRST_VERSION,

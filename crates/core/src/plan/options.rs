@@ -16,7 +16,6 @@ use crate::swarm::{EditableFields, Service, ServiceId, SpecField, TaskPair, shar
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PlanOptions {
-    /// The source of the registry credentials for the updates.
     pub sending: CredentialPolicy,
     /// Whether new tasks start before or after the old tasks stop.
     pub replacing: UpdateOrderOption,

@@ -74,7 +74,6 @@ impl SavedPlan {
         sorted_hash(&serde_json::json!([self.v, self.goal, self.options, self.plan]))
     }
 
-    /// Returns the content of the plan file, as JSON.
     pub fn write(&self) -> String {
         let text = serde_json::to_string_pretty(self).unwrap_or_default();
         format!("{text}\n")

@@ -9,7 +9,6 @@ use crate::swarm::{Service, member_of};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Scope {
-    /// All services of the group.
     Group,
     /// The services of one member: a db node of a database, or a stack's service by its short name.
     Member(String),

@@ -35,7 +35,6 @@ pub fn node_overtaken(node: &Node, step: &NodeStep) -> String {
     format!("another tool changed the node: it is now a {} with availability `{}`", node.role, node.availability)
 }
 
-/// Describes the number of replicas that another tool set.
 pub fn replicas_set(service: &Service) -> String {
     match service.mode {
         ServiceMode::Replicated(count) => format!("another tool set {}", counted_replicas(count)),

@@ -16,7 +16,6 @@ use crate::text::join_names;
 #[derive(Clone, Copy, Debug)]
 pub struct NodeObservation<'a> {
     pub node: &'a Node,
-    /// The step, including its forecast for the node's tasks.
     pub step: &'a NodeStep,
     pub direction: Direction,
     pub spot: EditedFieldsState,
@@ -108,7 +107,6 @@ impl<'a> NodeObservation<'a> {
             || (self.direction == Direction::Forward && self.step.edits_labels() && !self.step.tasks.is_empty())
     }
 
-    /// True if the node is being drained, so all tasks must leave it.
     pub fn is_drain(&self) -> bool {
         self.direction == Direction::Forward && self.action() == Some(NodeAction::Drain)
     }

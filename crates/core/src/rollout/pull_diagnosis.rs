@@ -22,7 +22,6 @@ pub struct ImageLookups {
 /// The node on which the pull failed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AssignedNode {
-    /// The node's host name.
     pub name: String,
     /// The node's operating system and architecture; `None` if unknown.
     pub platform: Option<Platform>,

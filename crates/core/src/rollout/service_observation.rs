@@ -208,7 +208,6 @@ impl<'a> ServiceObservation<'a> {
         self.node(task).map_or_else(unknown, |node| node.hostname.clone())
     }
 
-    /// Returns a task's node; `None` if it is not assigned, or unknown.
     pub fn node(&self, task: &Task) -> Option<&Node> {
         self.setting.nodes.get(task.node.as_ref()?)
     }

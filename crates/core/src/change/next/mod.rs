@@ -16,7 +16,6 @@ pub enum Decision {
     RollBack(usize),
     /// Applies a step again, because its rollback has failed.
     Return(usize),
-    /// Asks the operator and waits for an answer.
     Ask(Question),
     /// Stores the outcome and ends the change.
     End(ChangeState),

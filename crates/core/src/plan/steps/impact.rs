@@ -59,7 +59,6 @@ impl Step {
         self.notes.iter().any(|note| Impact::of_note(&note.code, note.rank) == Some(Impact::NoRollback))
     }
 
-    /// True if the operator excluded the step from the plan.
     pub fn is_left_out(&self) -> bool {
         self.notes.iter().any(|note| note.code == "left-out")
     }

@@ -59,7 +59,6 @@ pub struct Step {
     /// Whether the step is an update, a rollback, unchanged or blocked.
     pub action: StepAction,
     pub notes: Vec<note::StepNote>,
-    /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     pub kind: StepKind,
     /// The checks that the step must pass, in the order in which they run.
@@ -87,7 +86,6 @@ pub enum StepKind {
     Image(ImageStep),
     /// Asks pgEdge's control plane to give a service an image.
     ControlPlane(DelegatedStep),
-    /// Sets the number of replicas of a service.
     Scale(ScaleStep),
     /// Sets the availability, the role or labels of a node, or removes it.
     Node(NodeStep),
@@ -148,7 +146,6 @@ trait Describe {
         &step.name
     }
 
-    /// Describes the effect on tasks in a few words.
     fn effect(&self, step: &Step) -> String {
         step.effect.describe()
     }
@@ -180,7 +177,6 @@ trait Describe {
     }
 }
 
-/// The service or node that a step acts on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target<'a> {
     Service(&'a ServiceId),
@@ -535,7 +531,6 @@ impl StepAction {
         matches!(self, Self::Rollback | Self::Update)
     }
 
-    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         if self == Self::None { "none" } else { self.label() }
     }
@@ -561,7 +556,6 @@ impl SpecImage {
     }
 }
 
-/// The effect of a step on the tasks of its service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TaskImpact {
     /// The number of tasks that are replaced.
@@ -626,7 +620,6 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 /// A node that may run a step's tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CandidateNode {
-    /// The node's host name.
     pub node: String,
     /// The number of the service's tasks on the node now.
     pub tasks: u64,

@@ -25,7 +25,6 @@ use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
 use crate::timeline::Workload;
 
-/// Whether a stored step edits a service or a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum UnitObject {

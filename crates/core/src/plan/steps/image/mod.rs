@@ -23,9 +23,7 @@ use crate::text::{clean, quoted};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ImageStep {
     pub service: ServiceId,
-    /// The image that the service runs before the step.
     pub from: SpecImage,
-    /// The image that the service runs after the step.
     pub to: SpecImage,
     /// The edited fields: the image, and possibly the platforms, the force counter and the update policy.
     pub edits: Vec<SpecEdit>,
@@ -35,7 +33,6 @@ pub struct ImageStep {
     pub fared: ImageRecord,
     /// True if the service's update policy makes Docker roll back automatically on a failure.
     pub engine_rolls_back: bool,
-    /// The source of the registry credentials for the update.
     pub credentials: CredentialOrigin,
     /// The nodes that the new tasks may run on; empty if the digest or the service's task history is unknown.
     pub lands: Vec<CandidateNode>,
@@ -114,7 +111,6 @@ pub enum NoWayBack {
     TagMoved,
 }
 
-/// The source of the registry credentials for an update.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum CredentialOrigin {
@@ -140,7 +136,6 @@ impl ImageStep {
         service.is_held() && service.image() == self.to.image
     }
 
-    /// Creates a step without edits. All other fields have their defaults.
     pub fn new(service: ServiceId, from: SpecImage, to: SpecImage, rest: UntouchedHash) -> Self {
         Self { service, from, to, rest, ..Self::default() }
     }
@@ -382,7 +377,6 @@ impl Step {
         self.action.is_active() && self.image().is_some_and(|image| image.undoes_rollback)
     }
 
-    /// Returns the name of the step's action in JSON output.
     pub fn action_str(&self) -> &'static str {
         if self.undoes_rollback() { "undo-rollback" } else { self.action.as_str() }
     }

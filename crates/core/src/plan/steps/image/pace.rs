@@ -20,7 +20,6 @@ pub struct Pace {
     pub delay: u64,
     pub start_first: bool,
     pub by: PaceMeans,
-    /// True if the operator chose to replace all tasks at once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_at_once: bool,
     /// True if the step is posted and watched together with the other steps that have this flag.

@@ -183,9 +183,7 @@ pub enum NodeAction {
     Pause,
     /// The node accepts tasks again.
     Activate,
-    /// The node becomes a manager.
     Promote,
-    /// The node becomes a worker.
     Demote,
     /// Removes a node that is down from the swarm. This cannot be undone.
     Remove,

@@ -72,7 +72,6 @@ impl OtherInstances {
 pub struct TaskForecast {
     /// Docker's id of the task; empty for a task that has yet to start.
     pub task: String,
-    /// The name of the task's service.
     pub service: String,
     pub service_id: ServiceId,
     pub group: GroupKey,
@@ -134,7 +133,6 @@ pub struct ForecastLine {
     pub is_bad: bool,
     /// The names of the services, each with the number of its tasks if there are several.
     pub tasks: String,
-    /// The reason for the outcome; may be empty.
     pub why: String,
 }
 

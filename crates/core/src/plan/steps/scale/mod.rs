@@ -24,7 +24,6 @@ pub struct ScaleStep {
     pub lands: Vec<CandidateNode>,
 }
 
-/// The number of replicas before and after a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Replicas {
     pub from: u64,
@@ -99,7 +98,6 @@ impl Describe for ScaleStep {
 }
 
 impl Step {
-    /// Returns the number of replicas before and after, if the step sets it.
     pub fn replicas(&self) -> Option<Replicas> {
         if let StepKind::Scale(scale) = &self.kind { Some(scale.replicas(Direction::Forward)) } else { None }
     }
