@@ -1,4 +1,4 @@
-//! The check of an image against a contract.
+//! Checks an image against a contract, and describes each rule that the image breaks.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +14,22 @@ use crate::text::size::size;
 /// The maximum number of paths that a message lists for one broken rule.
 const NAMED: usize = 3;
 
-/// A contract rule that an image breaks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ContractViolation {
     /// The name of the rule: `tag`, `immutable`, `platform`, `size`, `label`, `annotation`, `command`,
     /// `user`, `base`, `file-required`, `file-forbidden`, `file-only`.
     pub rule: String,
-    /// The problem, preceded by the platforms if only some break the rule.
+    /// The description of the problem. If only some platforms break the rule, the message starts with those platforms.
     pub message: String,
-    /// The next step for whoever builds the image; may be empty.
+    /// Advice for whoever builds the image. May be empty.
     pub hint: String,
 }
 
-/// The image of one platform, with its files if they were read.
+/// The input of a contract check for one platform: the image's metadata and, if the layers were read, the image's
+/// files.
 #[derive(Clone, Copy, Debug)]
 pub struct PlatformImage<'a> {
-    /// The image's description. Its `entries`, if any, are those of the index, and list all platforms.
+    /// The image's metadata. For a multi-platform image, `entries` comes from the index and lists all platforms.
     pub about: &'a ImageInfo,
     /// The image's files; `None` if its layers were not read.
     pub files: Option<&'a [FileEntry]>,
@@ -71,7 +71,7 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
         missing.map(|platform| breach("platform", format!("the image is not built for {platform}"), hint.clone())),
     );
 
-    // The platforms that break each rule, in the order of the sides.
+    // For each violation, the platforms that have it, in the order of `sides`.
     let mut broken: BTreeMap<ContractViolation, Vec<String>> = BTreeMap::new();
     for side in sides {
         let platform = side.about.platform.as_ref().map_or_else(|| "unknown".to_owned(), ToString::to_string);
@@ -96,7 +96,7 @@ fn breach(rule: &str, message: impl Into<String>, hint: impl Into<String>) -> Co
     ContractViolation { rule: rule.to_owned(), message: message.into(), hint: hint.into() }
 }
 
-/// Joins patterns in backticks: `a` or `b` or `c`.
+/// Formats patterns as alternatives for a message: `a` or `b` or `c`.
 fn either(globs: &[Glob]) -> String {
     let texts: Vec<String> = globs.iter().map(|glob| format!("`{}`", glob.as_str())).collect();
     texts.join(" or ")
@@ -106,7 +106,7 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
     let mut found = Vec::new();
     if let Some(most) = contract.most.filter(|most| about.size() > *most) {
         let (has, may) = (size(about.size()), size(most));
-        // The rounded sizes look equal, so bytes are shown.
+        // The rounded sizes can look equal. In that case, show bytes.
         let (has, may) = if has == may { (format!("{} B", about.size()), format!("{most} B")) } else { (has, may) };
         let message = format!("the layers total {has}, more than the allowed {may}");
         found.push(breach("size", message, "use a multi-stage build to leave out what is not needed at run time"));
@@ -209,7 +209,7 @@ fn about_files(rules: &FileRules, files: &[FileEntry]) -> Vec<ContractViolation>
     found
 }
 
-/// Lists the first few paths, and the number of the others.
+/// Formats paths for a message: the first few in full, then the number of remaining paths.
 fn some(paths: &[&str]) -> String {
     let quoted: Vec<String> = paths.iter().map(|path| format!("`{path}`")).collect();
     join_names(&quoted, NAMED)

@@ -1,4 +1,4 @@
-//! Which of two images is the older one.
+//! Detects an update to an image that was built earlier than the current image.
 
 use std::time::Duration;
 
@@ -6,7 +6,10 @@ use crate::image::registry::{Facts, built};
 use crate::reference::ImageRef;
 use crate::reference::release::is_older;
 
-/// Returns how much earlier than `from` the image `to` was built, unless its version is lower: that is a downgrade.
+/// Returns how much earlier the image `to` was built than the image `from`.
+///
+/// Returns `None` if `to` is not older, a build time is unknown, or the repositories differ. Also returns `None` if
+/// `to` has a lower version, because that case counts as a downgrade.
 pub fn older_by(from: &ImageRef, to: &ImageRef, facts: &Facts) -> Option<Duration> {
     let (old, new) = (built(&from.text, facts)?, built(&to.text, facts)?);
     (new < old && from.same_repository(to) && !is_older(to.tag_or_latest(), from.tag_or_latest()))

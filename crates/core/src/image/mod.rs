@@ -1,4 +1,8 @@
-//! What registries say about images, and the contracts that images are held to.
+//! What is known about images, and the rules that images are checked against.
+//!
+//! Start at `Facts` in `registry`, which caches the answers of registries. `contract` parses the rules that an image
+//! must satisfy, and `contract_check` applies those rules. `direction` detects an update to an older build, and
+//! `version_tags` finds the version behind a moving tag such as `latest`.
 
 pub mod contract;
 pub mod contract_check;

@@ -1,4 +1,6 @@
-//! The version that a moving tag such as `latest` stands for. It comes from a version tag with the same digest, or from the image.
+//! Finds the version behind a moving tag such as `latest`.
+//!
+//! The version comes from a version tag with the same digest, or else from the image's own metadata.
 
 use std::ops::Range;
 
@@ -9,14 +11,16 @@ use crate::reference::tag::TagScheme;
 use crate::reference::{Digest, ImageRef};
 use crate::text::clean;
 
-/// The version tags that are usually compared, and how many at a time. Each costs a HEAD request, which does not count as a pull.
+/// How many version tags are usually compared with a moving tag, `AT_ONCE` at a time. Each tag costs a HEAD request,
+/// which does not count as a pull.
 const USUAL: usize = 24;
 const AT_ONCE: usize = 8;
-/// A refresh compares this many before it takes a build whose predecessor has no known version.
+/// How many version tags a refresh compares before it replaces a build whose version is unknown.
 const MOST: usize = 200;
 const LONGEST_VERSION: usize = 64;
 
-/// Returns the version of the build with this digest.
+/// Returns the version of the build that has `digest`, such as `1.31.2` for the moving tag `latest`. The most precise
+/// version tag with the same digest is preferred to the image's own metadata.
 pub(crate) fn version_of(moving: &ImageRef, digest: &Digest, facts: &Facts) -> Option<String> {
     let own = Release::parse(moving.tag_or_latest()).map(|release| release.version);
     let precision = |text: &str| {
@@ -44,11 +48,11 @@ fn stated_version(moving: &ImageRef, digest: &Digest, facts: &Facts) -> Option<S
     configured.map(|version| version.to_string()).or(labelled.map(|version| clean(version.trim())))
 }
 
-/// The tags of a repository that may name the same builds as a moving tag.
+/// The version tags of a repository that may point to the same builds as a moving tag.
 #[derive(Clone, Debug)]
 pub(crate) struct VersionTags {
     moving: ImageRef,
-    /// The likeliest first.
+    /// The tags to compare with the moving tag, the most likely match first.
     tags: Vec<String>,
 }
 
@@ -66,7 +70,7 @@ impl VersionTags {
             }
         }
         found.sort_by(|one, other| other.cmp(one));
-        // `1.31` says less than the `1.31.2` before it.
+        // Drop a tag such as `1.31` that follows a more precise tag such as `1.31.2`.
         found.dedup_by(|(_, next, _), (_, kept, _)| {
             next.version != kept.version && kept.version.starts_with(&next.version)
         });
@@ -82,12 +86,12 @@ impl VersionTags {
         tags.filter(|text| !facts.head(text).answered()).map(FactQuery::Digest)
     }
 
-    /// Returns the next few queries for the likeliest tags.
+    /// Returns the next batch of digest queries for the tags that are most likely to match the moving tag.
     pub(crate) fn queries(&self, facts: &Facts) -> Vec<FactQuery> {
         self.unread(0..USUAL, facts).take(AT_ONCE).collect()
     }
 
-    /// Returns the queries for the older tags.
+    /// Returns the next batch of digest queries for the older tags, which `queries` leaves out.
     pub(crate) fn further_queries(&self, facts: &Facts) -> Vec<FactQuery> {
         self.unread(USUAL..MOST, facts).take(MOST / 2).collect()
     }

@@ -1,11 +1,11 @@
-//! The operating system that an image is built on, as a tag or the name of a base image says it.
+//! Infers the operating system that an image is built on from a tag, or from the name of the base image.
 
 use std::fmt;
 
-/// The distributions, by the word that names them.
+/// The known distributions, as they are spelled in tags and image names.
 const FAMILIES: [&str; 5] = ["alpine", "debian", "ubuntu", "ubi", "windowsservercore"];
 
-/// The code names of releases: code name, distribution, release.
+/// Release code names, each with its distribution and release number.
 const CODE_NAMES: [(&str, &str, &str); 11] = [
     ("stretch", "debian", "9"),
     ("buster", "debian", "10"),
@@ -20,7 +20,7 @@ const CODE_NAMES: [(&str, &str, &str); 11] = [
     ("noble", "ubuntu", "24.04"),
 ];
 
-/// A distribution, with its release if that is named.
+/// The distribution that an image is built on, with the release if the tag gives one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct BaseSystem {
     family: &'static str,
@@ -40,12 +40,12 @@ impl BaseSystem {
                 FAMILIES.into_iter().find(|family| word.split(|c: char| c.is_ascii_digit()).next() == Some(family))?;
             let attached = word.strip_prefix(family).filter(is_number);
             let release = attached.or_else(|| words.get(at + 1).copied().filter(is_number));
-            // All releases of Alpine sort text alike: its C library has no collations.
+            // Ignore Alpine's release: all releases sort text alike, because Alpine's C library has no collations.
             Some(Self { family, release: release.filter(|_| family != "alpine").map(str::to_owned) })
         })
     }
 
-    /// Returns whether two systems are known to have different C libraries.
+    /// True if the two systems are known to have different C libraries.
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
         let releases = self.release.as_ref().zip(other.release.as_ref());
         self.family != other.family || releases.is_some_and(|(ours, theirs)| ours != theirs)

@@ -1,17 +1,18 @@
-//! Commit ids in tags, shortened as git does.
+//! Recognizes commit ids in tags, and abbreviates them as git does.
 
 use super::is_hex;
 use super::release::Release;
 use super::tag::TagScheme;
 
-/// The digits that git shows of a commit.
+/// The length of an abbreviated commit id, as git shows it.
 pub const DIGITS: usize = 7;
-/// Shorter ids are abbreviations already, and stay as their authors wrote them.
+/// The minimum length of a commit id that gets abbreviated. Shorter ids are already abbreviations, and are left as
+/// written.
 const SHORTENED_FROM: usize = 12;
 const WHOLE: usize = 40;
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
 
-/// A tag around its longest commit id.
+/// A tag split into its longest commit id and the text before and after that id.
 struct CommitTag<'a> {
     prefix: &'a str,
     commit: &'a str,
@@ -25,9 +26,10 @@ impl<'a> CommitTag<'a> {
         let mut before = "";
         for word in tag.split(SEPARATORS) {
             end += word.len();
-            // `git describe` puts a `g` before it.
+            // `git describe` puts a `g` before the commit id.
             let commit = word.strip_prefix('g').unwrap_or(word);
-            // Digits alone are a time or a build number, unless something says otherwise.
+            // A word of decimal digits is a time or a build number, unless its length or the preceding word marks it as
+            // a commit.
             let is_commit = !is_number(commit) || commit.len() == WHOLE || ["sha", "git", "commit"].contains(&before);
             if is_id(commit) && is_commit && found.as_ref().is_none_or(|other| other.commit.len() < commit.len()) {
                 found = Some(Self { prefix: &tag[..end - commit.len()], commit, suffix: &tag[end..] });
@@ -39,7 +41,7 @@ impl<'a> CommitTag<'a> {
     }
 }
 
-/// Returns whether a word may be a commit's id, or its beginning.
+/// True if `word` could be a full or abbreviated commit id: at least seven hexadecimal digits.
 pub fn is_id(word: &str) -> bool {
     word.len() >= DIGITS && is_hex(word)
 }
@@ -48,7 +50,7 @@ fn is_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Returns whether two ids are of one commit, as far as the shorter one tells.
+/// True if two commit ids can refer to the same commit, because one is a prefix of the other.
 pub(crate) fn agree(id: &str, other: &str) -> bool {
     is_id(id) && is_id(other) && (id.starts_with(other) || other.starts_with(id))
 }
@@ -60,12 +62,12 @@ pub fn commit_in(tag: &str) -> Option<&str> {
     CommitTag::of(tag).map(|tag| tag.commit)
 }
 
-/// Iterates over the words of a text that name one build: commits, dates and long numbers.
+/// Iterates over the words in `text` that identify a single build: commit ids, dates and long numbers.
 pub(crate) fn ids_in(text: &str) -> impl Iterator<Item = &str> {
     text.split(SEPARATORS).map(|word| word.strip_prefix('g').unwrap_or(word)).filter(|word| is_id(word))
 }
 
-/// Returns a tag with so many digits of its commit id.
+/// Abbreviates the commit id in `tag` to `digits` digits. A tag without a long commit id is returned unchanged.
 pub fn shortened(tag: &str, digits: usize) -> String {
     match CommitTag::of(tag).filter(|tag| tag.commit.len() >= SHORTENED_FROM) {
         Some(CommitTag { prefix, commit, suffix }) => {
@@ -75,7 +77,7 @@ pub fn shortened(tag: &str, digits: usize) -> String {
     }
 }
 
-/// Returns the fewest digits that tell the commits of these tags apart.
+/// Returns how many digits are needed to tell the commits in `tags` apart. The result is at least seven.
 pub fn digits_apart<'a>(tags: impl IntoIterator<Item = &'a str>) -> usize {
     let mut commits: Vec<&str> = tags.into_iter().filter_map(commit_in).collect();
     commits.sort_unstable();
@@ -84,13 +86,13 @@ pub fn digits_apart<'a>(tags: impl IntoIterator<Item = &'a str>) -> usize {
     different.map(|pair| shared(pair) + 1).fold(DIGITS, usize::max)
 }
 
-/// Returns whether a text is this tag, or the tag with seven or more digits of its commit.
+/// True if `typed` is `tag`, or is `tag` with the commit id abbreviated to seven or more digits.
 pub(crate) fn is_short_form(typed: &str, tag: &str) -> bool {
     let Some(CommitTag { prefix, commit, suffix }) = CommitTag::of(tag) else { return typed == tag };
     typed.strip_prefix(prefix).and_then(|rest| rest.strip_suffix(suffix)).is_some_and(|digits| agree(digits, commit))
 }
 
-/// Like [`is_short_form`], but the digits alone are enough.
+/// True if `typed` is `tag`, `tag` with an abbreviated commit id, or just seven or more digits of the tag's commit id.
 pub(crate) fn names_tag(typed: &str, tag: &str) -> bool {
     let commit = || commit_in(tag).or_else(|| ids_in(tag).find(|id| *id == typed && !is_date(id)));
     is_short_form(typed, tag) || (is_id(typed) && commit().is_some_and(|commit| agree(typed, commit)))
@@ -100,18 +102,18 @@ fn is_date(word: &str) -> bool {
     word.len() > DIGITS && is_number(word) && TagScheme::of(word) == Some(TagScheme::Date)
 }
 
-/// Returns whether a tag may stand for another one with the same commit.
+/// True if `tag` may contain a commit id, and so may be the abbreviation of another tag.
 pub fn may_be_shortened(tag: &str) -> bool {
     ids_in(tag).next().is_some()
 }
 
-/// Returns whether a tag has a place among others by its numbers. A date or a counter beside a commit gives none: the next one may
-/// be of another branch.
+/// True if the tag has a version by which it can be ordered among other tags. A date or counter next to a commit does
+/// not count, because the next number may come from another branch.
 pub(crate) fn names_version(tag: &str) -> bool {
     Release::parse(tag).is_some_and(|release| release.version.numbers().len() > 1 || commit_in(tag).is_none())
 }
 
-/// What the tags have in common that a pipeline gives to its commits: `sha-…`, `main-20261225-…`.
+/// The pattern shared by the tags that a CI pipeline gives to commits, such as `sha-…` or `main-20261225-…`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CommitForm(Vec<Word>);
 
@@ -123,8 +125,8 @@ enum Word {
 }
 
 impl CommitForm {
-    /// Returns the form of a tag that names a commit and no version. One in 27 short ids has no letter, and is recognised by the
-    /// others in its repository.
+    /// Returns the form of a tag that has a commit and no version. One in 27 short commit ids contains no letter, and
+    /// such a tag is recognized by comparing it with the other `listed` tags.
     pub(crate) fn of(tag: &str, listed: &[String]) -> Option<Self> {
         if commit_in(tag).is_some() {
             return Self::own(tag);
@@ -145,7 +147,7 @@ impl CommitForm {
     }
 
     pub(crate) fn fits(&self, tag: &str) -> bool {
-        // The usual case, which is asked for each tag of a list.
+        // A fast path for the usual case, because this runs for every tag in a list.
         if self.0 == [Word::Commit] && is_id(tag) {
             return !is_date(tag);
         }

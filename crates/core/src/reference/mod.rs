@@ -1,6 +1,15 @@
 //! Image references, digests and platforms.
 //!
-//! References are read as the Docker Engine reads them. A mistake keeps its position, so that an editor can mark it.
+//! Start at [`ImageRef::parse`], which accepts the same grammar as the Docker Engine. An error carries the position of
+//! the mistake, so that an editor can highlight it.
+//!
+//! The submodules interpret names and tags without asking a registry:
+//!
+//! - `tag`: the version in a tag, and whether a tag is likely to move.
+//! - `release`: which of two tags is older.
+//! - `commit`: commit ids in tags.
+//! - `base_system`: the distribution that an image is built on.
+//! - `product`: known databases, and how an upgrade affects their data.
 
 pub(crate) mod base_system;
 pub mod commit;
@@ -25,12 +34,12 @@ impl Digest {
         (hex.len() == 64 && is_hex(hex)).then(|| Self(text.to_owned()))
     }
 
-    /// Returns the whole text, `sha256:…`.
+    /// Returns the full digest, including the `sha256:` prefix.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Returns whether its hexadecimal digits begin with these.
+    /// True if the hexadecimal digits after `sha256:` begin with `start`.
     pub(crate) fn begins_with(&self, start: &str) -> bool {
         self.0[7..].starts_with(start)
     }
@@ -59,8 +68,8 @@ pub struct Platform {
 }
 
 impl Platform {
-    /// Creates a platform with normalized spelling: the Engine reports `x86_64` for a node and `amd64` for
-    /// an image.
+    /// Creates a platform and normalizes the spelling, because the Docker Engine reports `x86_64` for a node but
+    /// `amd64` for an image.
     pub fn new(os: &str, architecture: &str) -> Self {
         let architecture = match architecture {
             "x86_64" => "amd64",
@@ -74,13 +83,13 @@ impl Platform {
         Self { os: os.to_lowercase(), architecture: architecture.to_owned() }
     }
 
-    /// Returns whether this is no real platform, such as the placeholder `unknown/unknown` of an attestation.
+    /// True for a placeholder instead of a real platform, such as the `unknown/unknown` of an attestation.
     pub fn is_unknown(&self) -> bool {
         self.os == "unknown" || self.architecture == "unknown" || self.architecture.is_empty()
     }
 }
 
-/// A mistake in a reference, with its position.
+/// A syntax error in an image reference, with the error's position.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct RefError {
@@ -89,18 +98,19 @@ pub struct RefError {
     pub message: String,
 }
 
-/// An image reference as a person wrote it: `[host[:port]/]path[:tag][@digest]`.
+/// A parsed image reference: `[host[:port]/]path[:tag][@digest]`.
 ///
-/// The text stays as written; host and path are canonical, so that `nginx`, `docker.io/nginx` and
-/// `index.docker.io/library/nginx` name one repository.
+/// `text` keeps the original spelling. `host` and `path` are canonical, so that `nginx`, `docker.io/nginx` and
+/// `index.docker.io/library/nginx` are the same repository.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 #[display("{text}")]
 pub struct ImageRef {
     /// The text as written, without surrounding whitespace.
     pub text: String,
-    /// The registry's host and port; `docker.io` if none is written, and for `index.docker.io`.
+    /// The registry's host and port. This is `docker.io` if the reference names no registry, or names
+    /// `index.docker.io`.
     pub host: String,
-    /// The repository's path at that registry (`pgedge/pgedge-postgres`); `nginx` at Docker Hub becomes
+    /// The repository's path within the registry, such as `pgedge/pgedge-postgres`. On Docker Hub, `nginx` becomes
     /// `library/nginx`.
     pub path: String,
     pub tag: Option<String>,
@@ -145,33 +155,35 @@ impl ImageRef {
         Ok(Self { text: text.to_owned(), host: host.to_owned(), path, tag: tag.map(str::to_owned), digest })
     }
 
-    /// Returns whether this is the id of an image, as `docker images` shows it or whole. No registry knows ids.
+    /// True if the reference is an image ID, either in full or shortened as `docker images` shows it. Registries cannot
+    /// look up image IDs.
     pub fn is_id(&self) -> bool {
         let hex = self.text.strip_prefix("sha256:").unwrap_or(&self.text);
         matches!(hex.len(), 12 | 64) && is_hex(hex)
     }
 
-    /// Returns the text without tag and digest, as written.
+    /// Returns the reference as written, without the tag and digest.
     pub fn repository(&self) -> &str {
         split_tag(self.without_digest()).0
     }
 
-    /// Returns the canonical name of the repository, the same for each way to write it: `docker.io/library/nginx`.
+    /// Returns the repository's canonical name, such as `docker.io/library/nginx`, which is the same however the
+    /// reference was written.
     pub(crate) fn canonical_repository(&self) -> String {
         format!("{}/{}", self.host, self.path)
     }
 
-    /// Returns the reference with this digest; the tag stays, for readers only: `repo:tag@sha256:…`.
+    /// Returns the reference pinned to `digest`: `repo:tag@sha256:…`. The tag is kept only for human readers.
     pub fn pinned(&self, digest: &Digest) -> String {
         format!("{}@{digest}", self.without_digest())
     }
 
-    /// Returns the repository with this digest and without a tag, the key for queries about an image.
+    /// Returns `repository@digest` without a tag. Queries about an image use this form as their key.
     pub fn by_digest(&self, digest: &Digest) -> String {
         format!("{}@{digest}", self.repository())
     }
 
-    /// Returns the text, with `latest` if it has neither tag nor digest.
+    /// Returns the reference as written, with `:latest` appended if the reference has neither a tag nor a digest.
     pub fn with_tag(&self) -> String {
         if self.tag.is_some() || self.digest.is_some() || self.is_id() {
             self.text.clone()
@@ -194,35 +206,37 @@ impl ImageRef {
         self.digest.as_ref().map_or_else(|| self.tag_or_latest(), Digest::as_str)
     }
 
-    /// Returns whether both references name the same repository at the same registry.
+    /// True if both references have the same registry and path, however each was written.
     pub fn same_repository(&self, other: &Self) -> bool {
         self.host == other.host && self.path == other.path
     }
 
-    /// Returns a short form for a column: the tag (`17.9-…`), or else the name with a short digest.
-    /// `with_name` puts the last part of the path before the tag. A commit id is shortened.
+    /// Returns a short form for a table column: the tag, or else the name with a short digest. A commit id in the tag
+    /// is abbreviated. `with_name` puts the last part of the path before the tag, as in `api:1.6`.
     pub fn short(&self, with_name: bool) -> String {
         self.short_with(with_name, commit::DIGITS)
     }
 
-    /// Returns whether a text has its tag, in full or shortened, and either no name, its repository or the last part of that.
+    /// True if `shown` is this image's tag, in full or with an abbreviated commit. The tag may be preceded by the
+    /// repository or by the last part of the path, as in `api:1.6`.
     pub(crate) fn is_tagged_as(&self, shown: &str) -> bool {
         let (name, typed) = shown.rsplit_once(':').unwrap_or((self.name(), shown));
         [self.repository(), self.name()].contains(&name)
             && self.tag.as_ref().is_some_and(|tag| commit::names_tag(typed, tag))
     }
 
-    /// Returns false for a bare tag that may move: it says nothing about the build that runs by it.
+    /// True if the reference identifies one specific build. False for a tag that may move and has no digest, because
+    /// such a tag does not reveal which build runs.
     pub(crate) fn names_one_build(&self) -> bool {
         self.digest.is_some() || self.is_id() || !tag::constancy(self.tag_or_latest()).floats()
     }
 
-    /// Returns the last part of its path.
+    /// Returns the last part of the repository's path: `api` for `ghcr.io/acme/api`.
     pub fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or(&self.path)
     }
 
-    /// Like [`Self::short`], with so many digits of a commit.
+    /// Returns the short form for a table column like [`Self::short`], but abbreviates a commit id to `digits` digits.
     pub fn short_with(&self, with_name: bool, digits: usize) -> String {
         let name = self.name();
         match (&self.tag, &self.digest) {
@@ -234,17 +248,19 @@ impl ImageRef {
     }
 }
 
-/// Returns the short form of an image text; a text that is not a reference is returned unchanged.
+/// Returns the short form of an image reference, usually just the tag. Text that is not a valid reference is returned
+/// unchanged.
 pub fn short(image: &str) -> String {
     ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(false))
 }
 
-/// Returns the short form of an image text with its name: `api:1.6`.
+/// Returns the short form of an image reference including the image's name, such as `api:1.6`.
 pub fn short_named(image: &str) -> String {
     clean(&ImageRef::parse(image).map_or_else(|_| image.to_owned(), |image| image.short(true)))
 }
 
-/// Returns two images in the shortest form that distinguishes them: by tag, or else by tag and digest.
+/// Returns short forms of two images that tell the images apart: the tags, with short digests added if the tags are
+/// equal.
 pub fn apart(one: &str, other: &str) -> (String, String) {
     let (Ok(left), Ok(right)) = (ImageRef::parse(one), ImageRef::parse(other)) else {
         return (short(one), short(other));
@@ -264,45 +280,46 @@ pub fn without_digest(image: &str) -> &str {
     image.split('@').next().unwrap_or_default()
 }
 
-/// Returns the digest in an image text, if it has one.
+/// Returns the digest after the `@` in an image reference, if there is a valid one.
 pub fn digest_of(text: &str) -> Option<Digest> {
     Digest::parse(text.rsplit_once('@')?.1)
 }
 
-/// Returns whether two references name the same image: by an equal text or an equal digest.
+/// True if two references have identical text or the same digest.
 pub fn same(one: &str, other: &str) -> bool {
-    // This is asked for each task, and two digests seldom end alike.
+    // This runs for every task, so first compare the last bytes, which different digests seldom share.
     let may_share_digest = || one.as_bytes().last_chunk::<8>() == other.as_bytes().last_chunk();
     one == other || (may_share_digest() && digest_of(one).is_some_and(|digest| Some(digest) == digest_of(other)))
 }
 
-/// Returns whether a text names an image that something reports: by digest, or by tag if the text has no digest.
+/// True if the reference `text` matches the image `reported`. Digests are compared, or tags if `text` has no digest.
 pub fn is_named(text: &str, reported: &str) -> bool {
     same(text, reported) || (digest_of(text).is_none() && without_digest(reported) == text)
 }
 
-/// Returns whether two references have the same repository, tag and digest, whichever way each is written: a change from
-/// `nginx:1` to `docker.io/nginx:1` would restart tasks for nothing.
+/// True if two references have the same repository, tag and digest, however each is spelled. Changing `nginx:1` to
+/// `docker.io/nginx:1` would restart tasks for nothing.
 pub fn is_equivalent(one: &str, other: &str) -> bool {
     let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
     one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
 }
 
-/// Splits an image as screens show it into the name, which may be empty, and the first digits of its digest.
+/// Splits a reference with an abbreviated digest, such as `1.6@3fa8`, into the name and the digits. The name may be
+/// empty. `None` if the digest is missing or complete.
 pub(crate) fn with_short_digest(text: &str) -> Option<(&str, &str)> {
     let (name, digest) = text.trim().rsplit_once('@')?;
     let start = digest.strip_prefix("sha256:").unwrap_or(digest);
     ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
 }
 
-/// Returns whether screens show an image by this name, alone or before a short digest: its tag, its repository or the last part of
-/// that, or one of those with the tag.
+/// True if `shown` is one of the names under which pinnace displays `image`, alone or before a short digest. These
+/// names are the tag, the repository, the last part of the path, or either of the last two with the tag.
 pub(crate) fn is_shown_as(image: &str, shown: &str) -> bool {
     let Ok(image) = ImageRef::parse(image) else { return false };
     [image.repository(), image.name()].contains(&shown) || image.is_tagged_as(shown)
 }
 
-/// Returns an image in short form: its tag and the first four digits of its digest.
+/// Returns an image's tag with the first four digits of the digest, such as `1.6@3fa8`.
 pub fn image_at(image: &str) -> String {
     let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
     format!("{}{digest}", clean(&short(image)))
@@ -311,9 +328,7 @@ pub fn image_at(image: &str) -> String {
 // The grammar of image references: that of the `distribution/reference` package, which the Docker Engine uses. Each check
 // returns the byte offset of the mistake with its description.
 
-/// The longest repository path, in characters.
 const LONGEST_PATH: usize = 255;
-/// The longest tag, in characters.
 const LONGEST_TAG: usize = 128;
 
 type Check = Result<(), (usize, &'static str)>;
@@ -325,10 +340,11 @@ fn split_tag(name: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// Splits off the registry's host: the first part, if it has a dot or a colon or is `localhost`, which no path can
-/// begin with. The last value is the offset of the path.
+/// Splits a name into the registry host, the path, and the path's byte offset. The first component is a host if it
+/// contains a dot or a colon, or is `localhost`.
 ///
-/// Newer engines also take a first part with an upper-case letter for a host; here that is a mistake, as for 20.10.
+/// Newer Docker Engines also treat a first component with an upper-case letter as a host. pinnace rejects such a name,
+/// as Docker 20.10 does.
 pub(crate) fn split_host(name: &str) -> (Option<&str>, &str, usize) {
     match name.split_once('/') {
         Some((first, rest)) if first.contains(['.', ':']) || first == "localhost" => {
@@ -414,7 +430,7 @@ fn check_path(path: &str) -> Check {
     Ok(())
 }
 
-/// Returns the offset of the first separator in a part of a path that the grammar does not have, such as `..`.
+/// Returns the offset of the first invalid separator, such as `..`, in one component of a repository's path.
 fn bad_separator(part: &str) -> Option<usize> {
     let mut at = 0;
     for run in part.split(|c: char| c.is_ascii_alphanumeric()) {
@@ -435,7 +451,7 @@ pub(crate) fn is_hex(text: &str) -> bool {
     text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
 }
 
-/// Names what was copied along with a reference.
+/// Fails if quotes or a URL scheme were pasted along with an image reference, and says what to remove.
 fn check_pasted(text: &str) -> Result<(), (usize, String)> {
     const QUOTES: [char; 7] = ['"', '\'', '`', '“', '”', '‘', '’'];
     if let Some(at) = text.find(QUOTES).filter(|_| text.starts_with(QUOTES) || text.ends_with(QUOTES)) {

@@ -1,10 +1,12 @@
-//! The release that a tag names, and which of two tags is the older one.
+//! Parses a tag into version, prerelease stage, variant and build numbers, and decides which of two tags is older.
+//!
+//! Start at [`Release::parse`] and [`is_older`].
 
 use std::cmp::Ordering;
 
 use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
 
-/// The stages of a release, in their order.
+/// The prerelease stage of a version, from earliest to final.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Stage {
     Development(u64),
@@ -15,31 +17,33 @@ enum Stage {
     Final,
 }
 
-/// The letters of counters that grow with each build of one version: Bitnami's `r28`, linuxserver.io's `ls290`, Java's `b08`,
-/// Spilo's `p2`, SQL Server's `CU27`.
+/// The prefixes of counters that increase with each build of the same version: Bitnami's `r28`, linuxserver.io's
+/// `ls290`, Java's `b08`, Spilo's `p2` and SQL Server's `CU27`.
 const COUNTERS: [&str; 5] = ["r", "ls", "b", "p", "cu"];
 
-/// The words after which a number counts builds, as in pgEdge's `standard-2`. After any other it may name a variant: `debian-12`.
+/// Words that are followed by a build counter, as in pgEdge's `standard-2`. After any other word, a number may be part
+/// of the variant, as in `debian-12`.
 const BEFORE_COUNTERS: [&str; 7] = ["standard", "minimal", "build", "rev", "patch", "hotfix", "security"];
 
-/// The words that may name a variant as well as a prerelease.
+/// Words in a tag that can mean either a variant or a prerelease.
 const PREVIEWS: [&str; 14] = [
     "alpha", "beta", "rc", "dev", "develop", "nightly", "canary", "edge", "next", "unstable", "test", "testing", "ea",
     "snapshot",
 ];
 
-/// What the tags of one variant and precision have in common.
+/// The format of a tag without its version and build numbers. For example, `16.3-alpine` and `16.4-alpine` have the
+/// same shape, but `16-alpine` does not.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Shape {
     has_v: bool,
-    /// The count of the version's numbers; `None` if a build number makes any count exact.
+    /// How many numbers the version has: 2 for `16.4`. `None` if a build number makes the tag exact regardless.
     pub precision: Option<usize>,
     pub variant: Vec<String>,
-    /// The letters of each counter, and the count of its numbers.
+    /// For each build counter in the tag, the counter's prefix and how many numbers the counter has.
     builds: Vec<(String, usize)>,
 }
 
-/// The place of a release among those of its shape, the oldest first.
+/// The sort key of a release among tags of the same [`Shape`]. Older releases sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub version: Vec<u64>,
@@ -47,7 +51,8 @@ pub(crate) struct Place {
     pub builds: Vec<Vec<u64>>,
 }
 
-/// A tag, taken apart: `RELEASE.2025-04-22T22-12-26Z`, `v3.5.0-rc2`, `16.4.0-debian-12-r28`.
+/// A tag parsed into version, stage, variant and build counters. Examples are `RELEASE.2025-04-22T22-12-26Z`,
+/// `v3.5.0-rc2` and `16.4.0-debian-12-r28`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Release {
     /// The letters before the version, without a `v`.
@@ -56,14 +61,15 @@ pub(crate) struct Release {
     pub version: Version,
     pub scheme: TagScheme,
     stage: Stage,
-    /// The words that name a variant, in which a smaller number is not older: `debian`, `12`, `php8.2`.
+    /// The words that name the variant, such as `debian`, `12` or `php8.2`. A smaller number here does not mean an
+    /// older release.
     pub variant: Vec<String>,
-    /// The numbers that count the builds of this version and variant, each with its letters.
+    /// The counters that number the builds of this version and variant, each with its prefix, such as the `r` of `r28`.
     builds: Vec<(String, Version)>,
 }
 
 impl Release {
-    /// Takes a tag apart; `None` if it names no version and no date, as with `latest`, `pr-12` or a commit.
+    /// Parses a tag. `None` if the tag has no version or date, as with `latest`, `pr-12` or a commit id.
     pub fn parse(tag: &str) -> Option<Self> {
         let tag = tag.to_ascii_lowercase();
         let (prefix, rest) = tag.split_at(tag.find(|c: char| c.is_ascii_digit())?);
@@ -90,7 +96,8 @@ impl Release {
         Some(release)
     }
 
-    /// Takes the letters that follow the version without a separator; `None` if they make it a commit, such as `8f3a91c`.
+    /// Parses the letters that directly follow the version, such as the `rc1` of `18rc1`. `None` if the letters show
+    /// that the tag is a commit id, such as `8f3a91c`.
     fn take_attached(&mut self, text: &str) -> Option<()> {
         match (text, counted(text)) {
             ("", _) => {}
@@ -110,7 +117,7 @@ impl Release {
         // The rest of a date, or the build of a version, comes before the first word of the variant.
         let follows_version = self.variant.is_empty();
         let is_date = word.len() == 8 && TagScheme::of(word) == Some(TagScheme::Date);
-        // Seven digits and more may be a commit.
+        // A number of seven or more digits may be a commit id.
         let bare = Version::parse(word).filter(|_| is_date || (follows_version && word.len() < 7));
         let counter = counted(word).filter(|(letters, _)| COUNTERS.contains(letters) && word.len() < 7);
         if let Some(stage) = stage(word) {
@@ -136,7 +143,8 @@ impl Release {
         words.any(|word| PREVIEWS.contains(&word))
     }
 
-    /// Splits the variant into its words and the dotted versions of what the image bundles: `vectorchord` and 0.4.3.
+    /// Splits the variant into names and the dotted versions of bundled software. For example, `vectorchord0.4.3` gives
+    /// `vectorchord` and 0.4.3.
     pub(crate) fn bundled(&self) -> (Vec<&str>, Vec<Version>) {
         let (mut names, mut versions) = (Vec::new(), Vec::new());
         for word in &self.variant {
@@ -148,7 +156,8 @@ impl Release {
         (names, versions)
     }
 
-    /// Returns what all releases of its variant and precision have in common, and its place among them.
+    /// Splits the release into the shape that all tags of its variant and precision share, and a sort key among those
+    /// tags.
     pub(crate) fn shape(&self) -> (Shape, Place) {
         // Java writes `25_36` for its first release, and `8u462-b08` for an old one.
         let letters = |letters: &str| if letters == "b" { String::new() } else { letters.to_owned() };
@@ -160,7 +169,7 @@ impl Release {
             let (name, number) = word.split_at(word.find(|c: char| c.is_ascii_digit()).unwrap_or(word.len()));
             let before = self.variant[..at].last().map_or("", String::as_str);
             match Version::parse(number) {
-                // The last number of `spock5.0.6` moves; `php8.2` is a variant.
+                // The last number of `spock5.0.6` counts builds, whereas all of `php8.2` names a variant.
                 Some(version) if version.numbers().len() == 3 && !name.is_empty() => {
                     variant.push(format!("{name}{}", version.first(2)));
                     builds.push((name.to_owned(), Version::of(&version.numbers()[2..])));
@@ -182,19 +191,19 @@ impl Release {
         (shape, Place { version: self.version.numbers().to_vec(), stage: self.stage, builds })
     }
 
-    /// Returns whether the numbers of both can be compared.
+    /// True if both releases have the same prefix and compatible numbering schemes, so their numbers can be compared.
     pub(crate) fn is_comparable(&self, other: &Self) -> bool {
         self.prefix == other.prefix && self.scheme.is_comparable(other.scheme)
     }
 
-    /// Returns whether this is known to be older than another release of its repository.
+    /// True if this release is known to be older than `other`, which must come from the same repository.
     fn is_before(&self, other: &Self) -> bool {
         if !self.is_comparable(other) {
             return false;
         }
         match self.version.compare(&other.version) {
             Ordering::Equal if self.version != other.version => {
-                // `18.1` comes after `18rc1`; a floating `3.5` may be anything beside `3.5.1-rc1`.
+                // `18.1` comes after `18rc1`, but a moving `3.5` may be older or newer than `3.5.1-rc1`.
                 other.version.has_prefix(&self.version) && self.stage < Stage::Final && other.stage == Stage::Final
             }
             Ordering::Equal if self.stage != other.stage => self.stage < other.stage,
@@ -208,7 +217,7 @@ impl Release {
     }
 }
 
-/// Returns whether a tag is known to name an older release than another tag of its repository.
+/// True if `tag` is known to be an older release than `other`, which must come from the same repository.
 pub(crate) fn is_older(tag: &str, other: &str) -> bool {
     if let (Some(ours), Some(theirs)) = (PgEdgeTag::parse(tag), PgEdgeTag::parse(other)) {
         let variant = |tag: &PgEdgeTag| tag.rest.rsplit_once('-').map(|(variant, _)| variant.to_owned());
@@ -219,17 +228,19 @@ pub(crate) fn is_older(tag: &str, other: &str) -> bool {
     Release::parse(tag).zip(Release::parse(other)).is_some_and(|(ours, theirs)| ours.is_before(&theirs))
 }
 
-/// Compiles a pattern that has to match a whole tag.
+/// Compiles a regular expression that must match a whole tag.
 ///
 /// # Errors
-/// What is wrong with it.
+///
+/// A message if the pattern is invalid or has no capture group.
 pub(crate) fn whole_tag(pattern: &str) -> Result<regex::Regex, String> {
     let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().replace("error: ", "");
     let regex = regex::Regex::new(pattern).and_then(|_| regex::Regex::new(&format!("^(?:{pattern})$"))).map_err(why)?;
     if regex.captures_len() > 1 { Ok(regex) } else { Err("it has no capture group for a version number".to_owned()) }
 }
 
-/// Returns the numbers that the groups of a pattern find in a tag.
+/// Returns the numbers that the pattern's capture groups match in `tag`. `None` if the tag does not match, or a group
+/// is not a number.
 pub(crate) fn numbers_by(pattern: &regex::Regex, tag: &str) -> Option<Vec<u64>> {
     pattern
         .captures(tag)?
@@ -247,7 +258,8 @@ fn is_commit(word: &str) -> bool {
         && has(u8::is_ascii_alphabetic)
 }
 
-/// Splits a word into letters and the number behind them, if any: `rc2`, `beta.3`, `rc`. `None` if more follows.
+/// Splits a word such as `rc2`, `beta.3` or `rc` into letters and an optional number. `None` if anything else follows
+/// the letters.
 fn counted(word: &str) -> Option<(&str, Option<u64>)> {
     let (letters, rest) = word.split_at(word.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(word.len()));
     if rest.is_empty() {

@@ -1,4 +1,4 @@
-//! Versions, and the information in an image tag: the versions it names, and whether it is immutable.
+//! Version numbers, and what an image tag reveals: the versions in the tag, and whether the tag is likely to move.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -16,7 +16,8 @@ impl Version {
         numbers.filter(|numbers| numbers.len() <= 3).map(Self)
     }
 
-    /// Splits the numbers at the start of a text from the rest: 18 and `rc1-bookworm`. `None` if it starts with none.
+    /// Splits the leading version from the rest of `text`: `18rc1-bookworm` gives 18 and `rc1-bookworm`. `None` if the
+    /// text does not start with a number.
     pub(crate) fn at_start(text: &str) -> Option<(Self, &str)> {
         let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
         let numbers = text[..end].trim_end_matches('.');
@@ -31,18 +32,17 @@ impl Version {
         &self.0
     }
 
-    /// Returns the version without the numbers after the first `count`.
+    /// Truncates the version to its first `count` numbers.
     pub(crate) fn first(&self, count: usize) -> Self {
         Self(self.0.iter().copied().take(count).collect())
     }
 
-    /// Compares the numbers that both have: 17 is neither newer nor older than 17.9.
+    /// Compares only as many numbers as both versions have, so 17 is neither newer nor older than 17.9.
     pub(crate) fn compare(&self, other: &Self) -> Ordering {
         let shared = self.0.len().min(other.0.len());
         self.0[..shared].cmp(&other.0[..shared])
     }
 
-    /// Returns the first number.
     pub(crate) fn major(&self) -> u64 {
         self.0.first().copied().unwrap_or(0)
     }
@@ -74,7 +74,7 @@ pub struct PgEdgeTag {
     pub postgres: Version,
     /// The Spock version, one to three numbers: `5.0.6`.
     pub spock: Version,
-    /// The variant and build, which is everything behind the Spock version: `standard-2`.
+    /// The variant and build number, which is everything after the Spock version: `standard-2`.
     pub rest: String,
 }
 
@@ -84,7 +84,7 @@ impl PgEdgeTag {
         self.rest.trim_end_matches(|letter: char| letter.is_ascii_digit()).trim_end_matches('-')
     }
 
-    /// Parses a tag; `None` if it has another format.
+    /// Parses a tag such as `17.9-spock5.0.6-standard-2`. `None` if the tag has another format.
     pub fn parse(tag: &str) -> Option<Self> {
         let (postgres, rest) = tag.split_once("-spock")?;
         let (spock, rest) = rest.split_once('-')?;
@@ -107,22 +107,24 @@ pub(crate) fn leading(tag: &str) -> Option<Version> {
     Version::parse(first).filter(|version| version.0.len() > 1 || version.major() < 10_000)
 }
 
-/// The expectation whether a tag keeps naming the same image, with the reason.
+/// A guess at whether a tag will keep pointing to the same image, with the reason for the guess.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TagMutability {
-    /// A tag that is expected to name the same image permanently; holds the reason, without its subject.
+    /// The tag is expected to always point to the same image. Holds the reason as a clause without a subject, such as
+    /// "ends in a date".
     Immutable(&'static str),
-    /// A tag that is expected to move to newer images; holds the reason, without its subject.
+    /// The tag is expected to move to newer images. Holds the reason as a clause without a subject, such as "has no
+    /// patch version".
     Floating(&'static str),
 }
 
 impl TagMutability {
-    /// Returns whether the tag is expected to move.
+    /// True if the tag is expected to move to newer images.
     pub(crate) fn floats(self) -> bool {
         matches!(self, Self::Floating(_))
     }
 
-    /// Returns the reason, a clause without a full stop.
+    /// Returns the reason for the guess as a clause, such as "it ends in a date".
     pub fn why(self) -> String {
         match self {
             Self::Immutable(why) | Self::Floating(why) => format!("it {why}"),
@@ -183,7 +185,8 @@ pub(crate) fn family(tag: &str) -> String {
 
 /// The first year that a date in an image tag can name: Docker was released in 2013.
 const FIRST_YEAR: u64 = 2013;
-/// The smallest single number that is no version: a build number, or a commit that consists of digits only.
+/// The smallest number that is too large to be a major version. Such a number is a build number, or a commit id without
+/// letters.
 const BUILDS: u64 = 10_000;
 
 /// The numbering scheme of a tag that begins with a number.
@@ -193,9 +196,10 @@ pub(crate) enum TagScheme {
     Version,
     /// A date with the whole year: `2021.12.16`, `20211216`.
     Date,
-    /// A date with a short year, recognizable by the zero before the month: `20.04.1`.
+    /// A date with a two-digit year, recognized by the month's leading zero: `20.04.1`.
     ShortDate,
-    /// A version that can also be a date with a short year, as in a repository with `22.04`: `22.10`.
+    /// Either a version or a date with a two-digit year. For example, `22.10` is a date in a repository that also has
+    /// `22.04`.
     VersionOrDate,
     /// A build number: `9799770991`.
     Build,
@@ -227,12 +231,13 @@ impl TagScheme {
         })
     }
 
-    /// Returns the year of a number that is a date: `2021`, `20211216`.
+    /// Returns the year of a date such as `2021` or `20211216`. `None` if the number is not a date.
     pub(crate) fn year(number: &str) -> Option<u64> {
         number.get(..4)?.parse().ok().filter(|_| Self::of(number) == Some(Self::Date))
     }
 
-    /// Returns whether the numbers of both schemes can be compared.
+    /// True if numbers of the two schemes can be ordered against each other. A date cannot be compared with a version,
+    /// for example.
     pub(crate) fn is_comparable(self, other: Self) -> bool {
         use TagScheme::{ShortDate, Version, VersionOrDate};
         let is_either = |scheme| self == VersionOrDate && other == scheme || self == scheme && other == VersionOrDate;

@@ -1,11 +1,12 @@
-//! The `[[accent]]` tables: how the header shows clusters, so that production looks like production.
+//! The `[[accent]]` tables, which give clusters a colour and a word in the console's header so that production stands
+//! out.
 
 use crate::image::contract::Glob;
 use crate::text::source_text::ConfigWarning;
 use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
-/// The colour of an accent: one of the tints that every theme has.
+/// The colour of a cluster in the console's header. Every theme defines these colours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AccentColor {
     Red,
@@ -25,18 +26,17 @@ const COLORS: [(&str, AccentColor); 6] = [
     ("violet", AccentColor::Violet),
 ];
 
-/// The appearance of some clusters in the header.
+/// How the console's header shows the clusters whose names match a pattern.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterAccent {
-    /// The pattern for the names of the clusters.
     cluster: Glob,
     pub color: AccentColor,
-    /// The word before the name; empty for none.
+    /// A word to show before the cluster's name. May be empty.
     pub word: String,
 }
 
 impl ClusterAccent {
-    /// Returns whether the accent is for a cluster with one of these names.
+    /// True if the accent's pattern matches either of a cluster's two names.
     pub fn is_for(&self, names: [&str; 2]) -> bool {
         names.iter().any(|name| self.cluster.matches(name))
     }

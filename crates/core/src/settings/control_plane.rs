@@ -1,4 +1,4 @@
-//! `[[control_plane]]`: how pgEdge's control plane of a cluster is reached.
+//! The `[[control_plane]]` tables, which say how to connect to a cluster's pgEdge control plane.
 
 use super::Settings;
 use crate::swarm::ControlPlaneSettings;
@@ -8,14 +8,15 @@ use crate::text::toml_entry::TomlEntry;
 const KEYS: [&str; 7] = ["cluster", "url", "ca", "cert", "key", "via", "specs"];
 
 impl Settings {
-    /// Returns the control plane of a cluster, by the cluster's name.
+    /// Returns the control plane settings for the named cluster, or else the settings that name no cluster.
     pub fn control_plane(&self, cluster: &str) -> Option<&ControlPlaneSettings> {
         let find = |name: Option<&str>| self.control_planes.iter().find(|settings| settings.cluster.as_deref() == name);
         find(Some(cluster)).or_else(|| find(None))
     }
 }
 
-/// Any mistake fails the whole table: without its `cluster`, it would apply to all.
+/// Parses one `[[control_plane]]` table. Any mistake rejects the whole table, because a table that lost its `cluster`
+/// key would apply to all clusters.
 pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ControlPlaneSettings, ConfigWarning> {
     let mut settings = ControlPlaneSettings::default();
     for part in entry.table()? {

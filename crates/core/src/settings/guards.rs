@@ -1,5 +1,8 @@
-//! The `[[guard]]` tables: clusters that may not be changed, or only with a reason and their typed name. Also finds what was
-//! meant as a guard and is none.
+//! The `[[guard]]` tables. A guard makes clusters read-only, or protects them so that a change needs a reason and the
+//! cluster's name typed out.
+//!
+//! This module also detects keys that were meant as a guard but have no effect, because they are misspelled or
+//! misplaced.
 
 use toml::de::DeValue;
 
@@ -24,7 +27,8 @@ pub enum WriteProtection {
 }
 
 impl WriteProtection {
-    /// Returns the strictest protection of a cluster, by its tables in the configuration and the guards for its names.
+    /// Returns the strictest protection that applies to a cluster, from the cluster's `[[cluster]]` tables and from the
+    /// guards that match any of `names`.
     pub fn of(settings: &Settings, tables: &[&ClusterSettings], names: &[String]) -> Self {
         let guards = || settings.guards.iter().filter(|guard| names.iter().any(|name| guard.is_for(name)));
         if tables.iter().any(|table| table.read_only) || guards().any(|guard| guard.read_only) {
@@ -37,15 +41,14 @@ impl WriteProtection {
     }
 }
 
-/// The protection of the clusters whose names match a pattern.
+/// One `[[guard]]` table, which restricts changes to the clusters whose names match a pattern.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterGuard {
-    /// The pattern for the names.
     cluster: Glob,
     at: ConfigPosition,
-    /// Whether nothing may be changed.
+    /// True if the matching clusters may not be changed at all.
     pub read_only: bool,
-    /// Whether a change needs a reason and the typed name.
+    /// True if a change requires the operator to give a reason and type the cluster's name.
     pub protected: bool,
 }
 
@@ -56,15 +59,15 @@ impl ClusterGuard {
 }
 
 impl Settings {
-    /// Returns the protection of a swarm by the clusters that name its id. It holds under any address, also while they do not
-    /// answer.
+    /// Returns the protection of a swarm, from the `[[cluster]]` tables that have the swarm's id. The protection
+    /// applies at any address, even while the configured addresses do not respond.
     pub fn protection_of_swarm(&self, swarm: &str) -> WriteProtection {
         let tables: Vec<_> = self.clusters.iter().filter(|table| table.swarm.as_deref() == Some(swarm)).collect();
         let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
         WriteProtection::of(self, &tables, &names)
     }
 
-    /// Returns a warning for each guard that matches none of these names of clusters.
+    /// Returns a warning for each guard whose pattern matches none of the cluster names in `names`.
     pub fn unmatched_guards(&self, names: &[String]) -> Vec<ConfigWarning> {
         let warning = |guard: &ClusterGuard| {
             let message = format!("guard `{}` matches no cluster, so it has no effect", guard.cluster.as_str());
@@ -97,8 +100,8 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ClusterGuard, ConfigWarning>
     Ok(ClusterGuard { cluster, at, read_only: read_only == Some(true), protected: protected == Some(true) })
 }
 
-/// Finds what looks like a guard in a top-level entry that cannot be one: a misspelled key or section, or a guard's key in
-/// another table.
+/// Returns a warning if a top-level entry looks like a guard but has no effect: a misspelled key or section, or a
+/// guard's key in the wrong table.
 pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     let is_misspelled = match nearest(entry.key, super::KEYS) {
         Some(meant) => ["read_only", "cluster", "guard"].contains(&meant),
@@ -107,11 +110,11 @@ pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     if is_misspelled { Some(entry.unknown("key", super::KEYS)) } else { misplaced(entry) }
 }
 
-/// Finds the first key at any depth of an entry that is meant to forbid changes.
+/// Returns a warning for the first key, at any depth of `entry`, that seems meant to forbid changes.
 fn misplaced(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     let inner = match entry.value {
         DeValue::Boolean(false) => return None,
-        // Texts are left out: a key of `[bases]` may be any name.
+        // Keys with string values are not searched for guard words, because a key in `[bases]` may be any name.
         _ if nearest(entry.key, OPTIONS).is_some() || (!entry.value.is_str() && mentions_guard(entry.key)) => {
             let hint =
                 "write `read_only` or `protected` in a `[[cluster]]` or a `[[guard]]`, or `read_only` above all tables";
@@ -123,7 +126,7 @@ fn misplaced(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     inner.iter().find_map(misplaced)
 }
 
-/// Returns whether a key has a word of the guards in it, as `readOnlyMode` and `protected_clusters` do.
+/// True if a key contains a word that suggests a guard, as `readOnlyMode` and `protected_clusters` do.
 fn mentions_guard(key: &str) -> bool {
     let letters: String = key.chars().filter(char::is_ascii_alphabetic).collect::<String>().to_ascii_lowercase();
     ["readonly", "protect", "guard"].iter().any(|word| letters.contains(word))

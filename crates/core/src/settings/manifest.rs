@@ -1,4 +1,4 @@
-//! The `[manifest]` table: the source of the version manifest.
+//! The `[manifest]` table, which says where to read pgEdge's version manifest from.
 
 use crate::image::registry::REPOSITORY_HOST;
 use crate::reference::ImageRef;
@@ -7,7 +7,7 @@ use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 
-/// The source of the version manifest, and the registry of its images.
+/// The `[manifest]` table: where to read the version manifest from, and which registry has the manifest's images.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VersionManifestSettings {
     pub source: VersionManifestSource,
@@ -18,7 +18,7 @@ pub struct VersionManifestSettings {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VersionManifestSource {
     BuiltIn,
-    /// A file; a relative path starts at the folder of the configuration file.
+    /// The path of a manifest file. A relative path is resolved from the directory of the configuration file.
     File(String),
     /// An `http` or `https` URL.
     Url(String),
@@ -30,7 +30,7 @@ impl Default for VersionManifestSettings {
     }
 }
 
-/// Reads the table. If it has a file and a URL, the file is used.
+/// Parses the `[manifest]` table. If the table has both a file and a URL, the file is used.
 pub(super) fn read(
     entry: &TomlEntry<'_>,
     warnings: &mut Vec<ConfigWarning>,
@@ -41,7 +41,7 @@ pub(super) fn read(
         let result = match part.key {
             "file" => part.string().map(|value| file = Some(value)),
             "url" => part.string().map(|value| {
-                // A wrong URL is used nevertheless: the compiled-in list would not be what the user asked for.
+                // Keep an invalid URL anyway, because falling back to the built-in list is not what the user asked for.
                 warnings.extend(url_mistake(&part, &value));
                 url = Some(value);
             }),

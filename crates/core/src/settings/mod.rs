@@ -1,8 +1,11 @@
-//! The settings of the user's `config.toml`, and the defaults that verbs and the console share.
+//! The settings in the user's `config.toml`, and the defaults that the commands and the console share.
 //!
-//! Nothing here reads a file or refuses one: text that cannot be understood becomes a [`ConfigWarning`], and the rest is used. If a
-//! guard may be lost that way, the settings are read-only. So they are after any syntax error: what the parser recovers is good
-//! enough to look at a cluster, but it is a guess, and no guard may rest on it.
+//! Start at [`Settings::parse`]. Each submodule parses one kind of table, such as `[[guard]]` or `[[trust]]`.
+//!
+//! This module does no I/O and never rejects a file. Anything invalid becomes a [`ConfigWarning`], and the rest of the
+//! file is used. If a mistake may have disabled a guard (a rule that restricts changes to a cluster), the settings
+//! become read-only. Any syntax error has the same effect: what the parser recovers is good enough for viewing a
+//! cluster, but a guard must not depend on a guess.
 
 mod accents;
 mod control_plane;
@@ -32,12 +35,12 @@ const STUCK_SECONDS: u32 = 120;
 
 /// The default of [`Settings::probe_image`].
 const PROBE_IMAGE: &str = "busybox:1.37";
-/// The default of [`Settings::shell_host`].
+/// The default address of a node's Docker Engine, used by [`Settings::shell_host`].
 pub(crate) const NODE_HOST: &str = "ssh://{hostname}";
-/// The largest value of either that is accepted; a larger one is taken for a mistake.
+/// The maximum for `settle_seconds` and `stuck_seconds`. A larger value is treated as a mistake.
 const LONGEST_SECONDS: u32 = 3600;
 
-/// The keys at the top level of the file.
+/// The valid top-level keys of `config.toml`.
 pub const KEYS: [&str; 20] = [
     "theme",
     "keymap",
@@ -72,49 +75,51 @@ pub struct Settings {
     pub ascii: bool,
     /// True if nothing may be changed, in any cluster.
     pub read_only: bool,
-    /// The first mistake that leaves a guard in doubt. While there is one, `read_only` is set.
+    /// The first mistake that may have disabled a guard. If this is set, `read_only` is true.
     pub locked_by: Option<ConfigWarning>,
-    /// The seconds a service must stay well before its step counts as done.
+    /// How many seconds a service must stay healthy before its step counts as done.
     pub settle_seconds: u32,
-    /// The seconds a step may wait for something that does not come automatically before it counts as stuck.
+    /// How many seconds a step may wait for something that will not resolve by itself before the step counts as stuck.
     pub stuck_seconds: u32,
-    /// The image of the job that asks a probe.
+    /// The image for the helper job that runs a probe.
     pub probe_image: String,
-    /// The address of a node's engine, for a shell in a task there.
+    /// The address template for reaching a node's Docker Engine, such as `ssh://ops@{hostname}`. Used, for example, to
+    /// open a shell in a task on that node.
     pub node_host: Option<String>,
     pub journal: JournalStore,
-    /// The way to call the operator when a change ends or asks.
+    /// How to notify the operator when a change ends or asks a question.
     pub notify: NotificationKind,
     /// True if the terminal's title shows the cluster and the running change.
     pub title: bool,
-    /// True if the console begins with the mouse on.
+    /// True if the console starts with mouse support enabled.
     pub mouse: bool,
     pub manifest: VersionManifestSettings,
-    /// The base images of images that do not name theirs, by repository as references write it.
+    /// The base image of each repository, for images that do not record their base image. Keys are spelled as in image
+    /// references.
     pub bases: BTreeMap<String, String>,
-    /// The clusters, in file order.
+    /// The `[[cluster]]` tables, in file order.
     pub clusters: Vec<ClusterSettings>,
-    /// The appearance of clusters in the header, in file order.
+    /// The `[[accent]]` tables, which style clusters in the console's header, in file order.
     pub accents: Vec<ClusterAccent>,
-    /// The protection of clusters by their names.
+    /// The `[[guard]]` tables, which restrict changes to clusters by name.
     pub guards: Vec<ClusterGuard>,
     pub control_planes: Vec<ControlPlaneSettings>,
     pub trust: Vec<crate::image::registry::signature::TrustRule>,
-    /// The patterns of versions in tags, by repository with its registry.
+    /// For each repository (including its registry), a regular expression that extracts the version from a tag.
     pub tag_patterns: BTreeMap<String, String>,
 }
 
-/// The journal: Docker configs in the swarm, or files on this machine.
+/// Where the journal of changes is stored.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum JournalStore {
-    /// The swarm's configs, visible from every manager.
+    /// Store the journal in Docker configs, which every manager can read.
     #[default]
     Swarm,
-    /// This machine's disk, for swarms in which no configs may be created.
+    /// Store the journal on this machine's disk, for swarms in which configs may not be created.
     Disk,
 }
 
-/// The way to call the operator when a change ends or asks a question.
+/// How to notify the operator when a change ends or asks a question.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum NotificationKind {
     None,
@@ -126,12 +131,12 @@ pub enum NotificationKind {
     Osc777,
 }
 
-/// A Docker endpoint of the configuration file.
+/// One `[[cluster]]` table of the configuration file: a named Docker endpoint and its protection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterSettings {
     pub name: String,
     pub reach: EndpointSetting,
-    /// The id of its swarm, by which it is known under any address.
+    /// The id of the cluster's swarm, which identifies the cluster at any address.
     pub swarm: Option<String>,
     /// True if nothing may be changed in this cluster.
     pub read_only: bool,
@@ -139,34 +144,35 @@ pub struct ClusterSettings {
     pub protected: bool,
 }
 
-/// The way to reach a cluster.
+/// How to connect to a cluster: through a Docker context, or by address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EndpointSetting {
     Context(String),
-    /// The addresses of its managers, as in `DOCKER_HOST`; the next one is used when one does not answer.
+    /// The addresses of the cluster's managers, in the format of `DOCKER_HOST`. If one manager does not respond, the
+    /// next is tried.
     Hosts(Vec<String>),
 }
 
-/// The names that settings can choose from.
+/// The valid values of the `keymap` and `theme` settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AvailableNames<'t> {
     pub keymaps: Vec<&'t str>,
     pub themes: Vec<&'t str>,
 }
 
-/// The mistakes of a file, by what follows from them.
+/// The mistakes in a configuration file, grouped by their consequence.
 #[derive(Default)]
 struct Mistakes {
-    /// Those that may have cost a guard: they make pinnace read-only.
+    /// Mistakes that may have disabled a guard. These make pinnace read-only.
     locking: Vec<ConfigWarning>,
-    /// Those that lose only their own value.
+    /// Mistakes that only cause the affected value to be ignored.
     other: Vec<ConfigWarning>,
 }
 
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            // It fits every terminal, as it brings no colours of its own.
+            // This theme suits every terminal, because the theme has no colours of its own.
             theme: "terminal".to_owned(),
             keymap: "default".to_owned(),
             ascii: false,
@@ -193,18 +199,19 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Returns the address for a shell, and for commands to run by hand. Nothing is read through the default without being asked.
+    /// Returns the address template of a node's Docker Engine, for shells and for commands that the user runs by hand.
+    /// Falls back to `ssh://{hostname}`, which pinnace never connects to unless asked.
     pub fn shell_host(&self) -> &str {
         self.node_host.as_deref().unwrap_or(NODE_HOST)
     }
 
-    /// Parses the file. A bad value is dropped with a warning. A syntax error, or a mistake that may have cost a guard, also
-    /// makes the settings read-only, and comes first among the warnings.
+    /// Parses `config.toml`. An invalid value is ignored with a warning. A syntax error, or a mistake that may have
+    /// disabled a guard, also makes the settings read-only and is listed first among the warnings.
     #[expect(clippy::needless_pass_by_value, reason = "every caller makes the text for this call")]
     pub fn parse(text: SourceText<'_>, names: &AvailableNames<'_>) -> (Self, Vec<ConfigWarning>) {
         let mut syntax_errors = Vec::new();
         let table = text.parse(&mut syntax_errors);
-        // The first error of a line causes the others.
+        // Keep only the first error on each line, because that error causes the others.
         syntax_errors.sort();
         syntax_errors.dedup_by_key(|error| error.line);
         let (mut settings, mut mistakes) = (Self::default(), Mistakes::default());
@@ -218,13 +225,14 @@ impl Settings {
                 mistakes.other.extend(result.err());
             }
         }
-        // After a syntax error the values are the parser's guesses: good enough to look at a cluster, not to complain of.
+        // After a syntax error the values are the parser's guesses, which are good enough for viewing a cluster but not
+        // worth warnings.
         let Mistakes { locking: mut warnings, mut other } =
             if syntax_errors.is_empty() { mistakes } else { Mistakes { locking: syntax_errors, other: Vec::new() } };
         if let Some(first) = warnings.first() {
             settings.lock(first.clone());
         }
-        // A stray guard is also an unknown key.
+        // A misplaced guard is also an unknown key. Report it only once.
         other.retain(|warning| {
             !warnings.iter().any(|known| (known.line, known.column) == (warning.line, warning.column))
         });
@@ -232,7 +240,7 @@ impl Settings {
         (settings, warnings)
     }
 
-    /// Returns how long a service must stay well before its step counts as done.
+    /// Returns how long a service must stay healthy before its step counts as done.
     pub fn settle(&self) -> Duration {
         Duration::from_secs(self.settle_seconds.into())
     }
@@ -242,7 +250,7 @@ impl Settings {
         Duration::from_secs(self.stuck_seconds.into())
     }
 
-    /// Forbids all changes because of a mistake that leaves the guards in doubt.
+    /// Makes the settings read-only because of a mistake that may have disabled a guard.
     pub fn lock(&mut self, mistake: ConfigWarning) {
         self.read_only = true;
         self.locked_by = Some(mistake);
@@ -286,7 +294,7 @@ impl Settings {
             "bases" => self.bases.extend(read_each(&entry.table()?, base, other)),
             "manifest" => self.manifest = manifest::read(entry, other)?,
             "control_plane" => self.control_planes = read_each(&entry.tables(other), control_plane::read, other),
-            // A lost rule would let any image pass.
+            // Mistakes here make pinnace read-only, because a dropped trust rule would let any image pass.
             "trust" => self.trust = read_each(&entry.tables(locking), trust::read, locking),
             "tag_patterns" => self.tag_patterns.extend(read_each(&entry.table()?, tag_pattern, other)),
             "guard" => self.guards = read_each(&entry.tables(other), guards::read, locking),
@@ -296,7 +304,8 @@ impl Settings {
         Ok(())
     }
 
-    /// Reads the clusters. Every mistake locks: guards find their cluster by its name, address and swarm.
+    /// Parses the `[[cluster]]` tables. Any mistake in a table makes the settings read-only, because guards find their
+    /// cluster by name, address and swarm id.
     fn clusters(&mut self, entry: &TomlEntry<'_>, mistakes: &mut Mistakes) {
         for one in entry.tables(&mut mistakes.other) {
             match cluster(&one, &mut mistakes.locking) {
@@ -340,8 +349,8 @@ fn cluster(entry: &TomlEntry<'_>, warnings: &mut Vec<ConfigWarning>) -> Result<C
     Ok(ClusterSettings { name, reach, swarm, read_only, protected })
 }
 
-/// Reads an entry of `[bases]`, the base images of images that do not name theirs.
-/// A key is a repository as references write it, a value is the reference of its base image.
+/// Parses one entry of `[bases]`. The key is a repository whose images do not record their base image, and the value is
+/// the reference of that base image.
 fn base(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
     let base = entry.string()?;
     ImageRef::parse(&base).map_err(|error| entry.warning(format!("`{base}`: {error}")))?;
@@ -369,13 +378,14 @@ fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning>
     Ok((repository, pattern))
 }
 
-/// Returns a repository with its registry; `None` for any other text, also one with a tag or a digest.
+/// Returns the canonical name of a repository, including the registry. `None` if `name` is invalid, or has a tag or a
+/// digest.
 fn repository(name: &str) -> Option<String> {
     let image = ImageRef::parse(name).ok().filter(|it| it.tag.is_none() && it.digest.is_none())?;
     Some(image.canonical_repository())
 }
 
-/// Reads the id of a swarm. A part of one would match no swarm.
+/// Parses a swarm id. The id must be complete, because an abbreviated id would match no swarm.
 fn swarm_id(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
     let id = entry.string()?;
     if id.len() != 25 {

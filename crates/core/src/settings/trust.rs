@@ -1,4 +1,4 @@
-//! `[[trust]]`: who must have signed the images of some repositories.
+//! The `[[trust]]` tables, which say who must have signed the images of certain repositories.
 
 use std::path::Path;
 
@@ -41,7 +41,8 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<TrustRule, ConfigWarning> {
     Ok(TrustRule { repositories, signer, root })
 }
 
-/// Finds what looks like a rule in a top-level entry: one under another name, or without its header.
+/// Returns a warning if a top-level entry looks like a trust rule but has no effect, because the `[[trust]]` header is
+/// misspelled or missing.
 pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     if entry.key == "trust" {
         return None;
@@ -56,7 +57,8 @@ pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
 
 fn misplaced(entry: &TomlEntry<'_>, is_in_setting: bool) -> Option<ConfigWarning> {
     let name = entry.key.to_lowercase();
-    // Other settings have a `key` of their own, or take any name as a key.
+    // Inside a valid setting, check only for `repositories`: other settings have a `key` of their own, or accept any
+    // name as a key.
     let is_of_rule = if is_in_setting && entry.value.is_str() {
         name == "repositories"
     } else {
@@ -75,7 +77,8 @@ fn misplaced(entry: &TomlEntry<'_>, is_in_setting: bool) -> Option<ConfigWarning
     inner.iter().find_map(|part| misplaced(part, is_in_setting))
 }
 
-/// Returns a repository, or a beginning with its `*`, as it is compared: with its registry.
+/// Normalizes a repository, or a prefix that ends in `*`, so that it includes the registry. `None` if the name is
+/// invalid.
 fn canonical(name: &str) -> Option<String> {
     match name.strip_suffix('*') {
         Some("") => Some(name.to_owned()),

@@ -1,12 +1,17 @@
-//! What an operator can do next, as a value. This module spells its command line, `Invocation` gives that its cluster, and the
-//! console maps it to a key.
+//! The commands that pinnace suggests as a next step.
+//!
+//! A next step is a [`Command`] value instead of a string, so that each front end can present the step in its own way.
+//! This module formats the command line. Commands print through `Printer`, which uses `Invocation` to add the cluster
+//! that the user named. The console shows the equivalent key (`widgets/hint.rs` in the tui crate), or the command line
+//! if no key exists.
 
 use std::fmt;
 use std::path::PathBuf;
 
 use super::sanitize::{quoted, quoted_path};
 
-/// A command with the names of what it acts on. A name in capitals, such as `SERVICE`, is for the operator to fill in.
+/// A command that pinnace suggests to the operator, with its arguments. An argument in capitals, such as `SERVICE`, is
+/// a placeholder for the operator to fill in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     Status(Option<String>),
@@ -19,12 +24,12 @@ pub enum Command {
     Top,
     Logs(String),
     History(Option<String>),
-    /// Lists what a service can go back to.
+    /// Lists the revisions that a service can be rolled back to.
     Revisions(String),
     Report,
     Record,
     Outdated,
-    /// Shows the plan of a refresh.
+    /// Runs `pinnace refresh` with `--dry-run`, for one target or for all.
     PlanRefresh(Option<String>),
     UndoRefresh,
     Inspect(String),
@@ -36,11 +41,11 @@ pub enum Command {
     Deploy,
     Plan(String, Vec<Flag>),
     Apply(String, Vec<Flag>),
-    /// Applies a saved plan.
+    /// Applies the saved plan in this file.
     ApplyFile(PathBuf),
     Set(String, Vec<Flag>),
     Rollback(String, Vec<Flag>),
-    /// Takes back a change. Its name is one word for a shell already.
+    /// Rolls back the change with this name. The name must already be quoted for a shell.
     Undo(String),
     Redeploy(String, Vec<Flag>),
     Scale(String, u64),
@@ -52,7 +57,7 @@ pub enum Command {
     PauseNode(String),
     ActivateNode(String),
     DemoteNode(String),
-    /// With the labels as `KEY=VALUE`.
+    /// Labels a node. Holds the node's name, and the labels as `KEY=VALUE`.
     LabelNode(String, Vec<String>),
     Releases(Option<String>),
     EnableReleases,
@@ -64,15 +69,15 @@ pub enum Command {
     ExplainFindings,
     CheckConfig,
     Replay(PathBuf),
-    /// Logs in to a registry.
+    /// Runs `docker login` for this registry host.
     Login(String),
-    /// The command that was typed, with one more option.
+    /// Repeats the command that the operator typed, with one more option.
     With(Flag),
-    /// A whole command line: one that only Docker has, or one that was stored.
+    /// A literal command line, used for Docker CLI commands and for commands that were stored as text.
     Line(String),
 }
 
-/// An option of a command.
+/// A command-line option in a suggested [`Command`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Flag {
     AcceptDrift,
@@ -85,9 +90,9 @@ pub enum Flag {
     EnvAdd,
     Keep,
     LastDeploy,
-    /// In billionths of a CPU.
+    /// `--limit-cpu`, with the limit in billionths of a CPU.
     LimitCpu(u64),
-    /// In bytes.
+    /// `--limit-memory`, with the limit in bytes.
     LimitMemory(u64),
     Newest,
     Order,
@@ -102,7 +107,7 @@ pub enum Flag {
     Step,
     StopFirst,
     To(String),
-    /// Clears the pin of the target itself, and acknowledges that.
+    /// `--unpin . --ack`, which clears the pin of the command's own target and acknowledges the removal.
     Unpin,
     Unverified,
     ViaControlPlane,
@@ -125,7 +130,7 @@ impl Command {
         Self::ActivateNode("NODE".to_owned())
     }
 
-    /// Returns the command line without a cluster, as it is stored.
+    /// Returns the command line without any options that select a cluster. This is the form that gets stored.
     pub fn line(&self) -> String {
         let (verb, target, flags): (&str, Option<&String>, &[Flag]) = match self {
             Self::Status(target) => ("status", target.as_ref(), &[]),
@@ -194,7 +199,7 @@ impl Command {
     }
 }
 
-/// In a sentence, a command stands in backquotes.
+/// Formats the command line in backquotes, for use in a sentence.
 impl fmt::Display for Command {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "`{}`", self.line())

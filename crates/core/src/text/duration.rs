@@ -1,4 +1,4 @@
-//! Durations as people write them in labels, flags and settings: `90s`, `1h30m`, `3 days`, `1w`.
+//! Parses durations as people write them in labels, flags and settings: `90s`, `1h30m`, `3 days`, `1w`.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(crate) enum DurationError {
 }
 
 impl DurationError {
-    /// Says what to write instead; `usual` is the advice for a text that is no duration at all.
+    /// Returns advice on what to write instead. `usual` is returned if the text was not a duration at all.
     pub(crate) fn hint(self, usual: &'static str) -> &'static str {
         match self {
             Self::CapitalM => "a capital M could mean minutes or months; write `min`, or days such as `30d`",
@@ -23,9 +23,10 @@ impl DurationError {
     }
 }
 
-/// Reads numbers with units, or ISO 8601 (`PT90S`). A day has 24 hours.
+/// Parses a duration written as numbers with units (`1h30m`) or in ISO 8601 (`PT90S`). A day has 24 hours.
 ///
-/// jiff knows the units. It reads one term at a time, because it would refuse `1.5d` and `30m1h`, and take `03:10:00` for a duration.
+/// The units come from jiff, which is given one term at a time. Given the whole text, jiff would reject `1.5d` and
+/// `30m1h`, and would accept `03:10:00` as a duration.
 pub(crate) fn read(text: &str) -> Result<Duration, DurationError> {
     let mut rest = text.trim();
     if rest.starts_with('P') {
@@ -49,10 +50,11 @@ pub(crate) fn read(text: &str) -> Result<Duration, DurationError> {
     }
 }
 
-/// Reads a duration, or a bare number of seconds. The result is rounded up to whole seconds.
+/// Parses a duration or a bare number of seconds, and rounds up to whole seconds.
 ///
 /// # Errors
-/// What to write instead.
+///
+/// Advice on what to write instead.
 pub fn parse_seconds(text: &str) -> Result<u64, String> {
     const USUAL: &str = "use seconds, or a duration such as `90s`, `5m` or `1h30m`";
     if let Ok(seconds) = text.trim().parse() {

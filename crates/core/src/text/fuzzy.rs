@@ -1,5 +1,6 @@
-//! Fuzzy search: scores texts against typed letters that have to occur in the same order, and finds the name
-//! that a mistyped one stands for.
+//! Fuzzy search, and "did you mean" suggestions for mistyped names.
+//!
+//! A fuzzy search matches text that contains the typed letters in the same order.
 
 use nucleo_matcher::pattern::{AtomKind, CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
@@ -19,8 +20,8 @@ impl Fuzzy {
         Self::of_kind(typed, AtomKind::Fuzzy)
     }
 
-    /// Parses a search text whose words have to occur as they were typed. This is for sentences: they contain the letters
-    /// of almost any word by chance.
+    /// Parses a search text whose words must each occur as a substring. Use this to search sentences, which would
+    /// fuzzy-match almost any word by chance.
     pub fn of_words(typed: &str) -> Self {
         Self::of_kind(typed, AtomKind::Substring)
     }
@@ -30,7 +31,7 @@ impl Fuzzy {
         Self { pattern, matcher: Matcher::new(Config::DEFAULT), letters: Vec::new() }
     }
 
-    /// Returns whether the search text has no words; every candidate matches then.
+    /// True if the search text has no words, in which case every candidate matches.
     pub fn is_empty(&self) -> bool {
         self.pattern.atoms.is_empty()
     }
@@ -53,7 +54,7 @@ impl Fuzzy {
     }
 }
 
-/// Finds the known name nearest to `wrong`, if it is near enough for a typing mistake.
+/// Returns the known name that is closest to `wrong`, if the difference is small enough to be a typo.
 pub fn nearest<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
     let wrong = fold(wrong);
     // At most a third of the letters may be wrong; with more it is another word.
@@ -66,12 +67,12 @@ pub fn nearest<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -> Opt
         .map(|(_, name)| name)
 }
 
-/// Returns the hint for a mistyped name, if a known name is near.
+/// Returns a "did you mean …?" hint if one of the known names is close to `wrong`.
 pub fn did_you_mean<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -> Option<String> {
     nearest(wrong, known).map(|name| format!("did you mean `{name}`?"))
 }
 
-/// Removes the most frequent mistakes before a comparison: case, and characters that look alike.
+/// Normalizes a name for comparison, so that case and look-alike characters such as `0` and `o` make no difference.
 fn fold(name: &str) -> String {
     let plain = |c| match c {
         '_' => '-',

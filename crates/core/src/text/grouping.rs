@@ -1,8 +1,8 @@
-//! Gathers what shares a key, so that one line can name it all.
+//! Groups values by key, so that one line of output can name all values with the same key.
 
 use std::collections::BTreeMap;
 
-/// Gathers the values of equal keys, in the order of the keys.
+/// Groups the values of `pairs` by key, sorted by key.
 pub(crate) fn grouped<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
     let mut groups: BTreeMap<K, Vec<V>> = BTreeMap::new();
     for (key, value) in pairs {
@@ -11,7 +11,7 @@ pub(crate) fn grouped<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTr
     groups
 }
 
-/// Gathers the values of equal keys, in the order in which the keys first appear.
+/// Groups the values of `pairs` by key, in the order in which the keys first appear.
 pub fn grouped_as_met<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {

@@ -1,9 +1,10 @@
-//! Hashes as text.
+//! Hashes JSON values, and formats bytes as hexadecimal text.
 
 /// Returns the SHA-256 of a JSON value with sorted keys, in hexadecimal.
 pub fn sorted_hash(value: &serde_json::Value) -> String {
     use sha2::{Digest as _, Sha256};
-    // `serde_json` sorts the keys of each object, unless a dependency turned its feature `preserve_order` on: a test notices.
+    // `serde_json` sorts the keys of each object, unless a dependency enables the `preserve_order` feature. A test
+    // checks for that.
     hex(&Sha256::digest(value.to_string().as_bytes()))
 }
 

@@ -1,4 +1,7 @@
-//! A sentence that says what to do next, with its commands as values.
+//! Hints: sentences that tell the operator what to do next.
+//!
+//! A [`Hint`] keeps the commands in the sentence as [`Command`] values, so that the console can show a key in place of
+//! each command. A stored hint is plain text.
 
 use std::ops::Add;
 
@@ -13,8 +16,10 @@ pub enum HintPiece {
     Command(Command),
 }
 
-/// A hint, put together with `+`. It has to read well with a key in place of each command. As a string, and when it is stored, it is
-/// only text.
+/// Advice for the operator, built by joining text and commands with `+`.
+///
+/// The console may replace each command with a key, so the sentence must read well both ways. Converting a hint to a
+/// string or storing it keeps only the text.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, Display, Deref, Into)]
 #[serde(transparent)]
 #[display("{text}")]
@@ -22,7 +27,7 @@ pub struct Hint {
     #[deref(forward)]
     #[into]
     text: String,
-    /// `None` if it is only text.
+    /// The text and commands that the hint was built from. `None` if the hint is plain text.
     #[serde(skip)]
     pieces: Option<Vec<HintPiece>>,
 }
@@ -32,7 +37,7 @@ impl Hint {
         self.pieces.clone().unwrap_or_else(|| vec![HintPiece::Text(self.text.clone())])
     }
 
-    /// Returns its first command.
+    /// Returns the first command in the hint, if any.
     pub fn command(&self) -> Option<&Command> {
         let mut pieces = self.pieces.iter().flatten();
         pieces.find_map(|piece| if let HintPiece::Command(command) = piece { Some(command) } else { None })
@@ -62,13 +67,14 @@ impl Hint {
             + ")"
     }
 
-    /// The command knows the lines only once the change is made.
+    /// Starts a hint about making a change permanent, which the caller completes. The hint says "afterwards" because
+    /// `pinnace pins --permanent` knows the lines to edit only once the change is made.
     pub(crate) fn permanent_fix(target: &str) -> Self {
         "afterwards, " + Command::PermanentFix(target.to_owned()) + " gives"
     }
 }
 
-/// A hint equals itself after it was stored.
+/// Compares only the text, so that a hint still equals itself after being stored and read back.
 impl PartialEq for Hint {
     fn eq(&self, other: &Self) -> bool {
         self.text == other.text

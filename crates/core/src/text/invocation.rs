@@ -1,31 +1,32 @@
-//! Makes a printed command work when it is copied: it gets the cluster that the operator named.
+//! Adds the operator's cluster options to suggested commands, so that a copied command acts on the same cluster.
 
 use std::collections::BTreeMap;
 
 use super::hint::{Hint, HintPiece};
 use super::sanitize::quoted;
 
-/// The verbs that reach no swarm.
+/// The pinnace commands that do not connect to a swarm, and so need no cluster options.
 const LOCAL_VERBS: [&str; 7] = ["completions", "config", "demo", "keys", "man", "replay", "sim"];
 
-/// What Docker's commands name first if they act on a swarm, and not on the machine where they run.
+/// The Docker CLI subcommands that act on a swarm instead of the local machine.
 const SWARM_OBJECTS: [&str; 6] = ["config", "network", "node", "secret", "service", "stack"];
 
-/// What a printed command has to repeat of the one that was typed, so that it works when it is copied.
+/// The parts of the operator's command line that a suggested command must repeat in order to work when copied.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Invocation {
-    /// The options that chose the cluster and its journal.
+    /// The options that selected the cluster and the journal, such as `--context prod`.
     pub options: Vec<String>,
-    /// The option with which Docker reaches the same cluster.
+    /// The option that makes the Docker CLI connect to the same cluster.
     pub docker_option: Option<String>,
-    /// The options that the typed verb lacks, each with a verb that has it.
+    /// Maps each option that the typed command does not accept to a command that does accept the option.
     pub foreign_flags: BTreeMap<String, String>,
-    /// What stood before it, such as `sudo`. Another user has other logins.
+    /// The prefix that pinnace was run with, such as `sudo`. Suggested commands repeat the prefix, because another user
+    /// has different credentials.
     pub sudo: Option<String>,
 }
 
 impl Invocation {
-    /// Names a cluster by its address, or by the name of its context.
+    /// Creates an invocation that selects a cluster with `--host` if `name` is an address, or else with `--context`.
     pub fn of_cluster(name: &str) -> Self {
         Self::with_option(if name.contains("://") { "--host" } else { "--context" }, name)
     }
@@ -35,7 +36,7 @@ impl Invocation {
         Self { options: vec![option.clone()], docker_option: Some(option), ..Self::default() }
     }
 
-    /// Repeats that the journal is on this machine.
+    /// Adds `--journal disk` to the options that suggested commands repeat.
     pub fn use_local_journal(&mut self) {
         let option = "--journal disk".to_owned();
         if !self.options.contains(&option) {
@@ -43,10 +44,11 @@ impl Invocation {
         }
     }
 
-    /// Adds the cluster to a command line that acts on one, and the `sudo`.
+    /// Completes a suggested command line with the cluster options, if the command acts on a cluster, and with the
+    /// `sudo` prefix.
     pub fn complete(&self, line: &str) -> String {
         let words: Vec<&str> = line.split(' ').collect();
-        // Without an argument, a sentence only speaks of a command of Docker.
+        // A Docker command without an argument is only being mentioned, and is not meant to be run.
         let is_run = matches!(
             words[..],
             ["pinnace", ..] | ["docker", "login", ..] | ["docker", _, "ls"] | ["docker", _, _, _, ..]
@@ -79,7 +81,7 @@ impl Invocation {
         }
     }
 
-    /// Completes the commands that a sentence has in backquotes.
+    /// Adds the cluster options and the `sudo` prefix to each backquoted command in `text`.
     pub fn sentence(&self, text: &str) -> String {
         let mut completed = String::new();
         let mut rest = text;
@@ -92,7 +94,8 @@ impl Invocation {
         completed + rest
     }
 
-    /// Returns the text of a hint. After an option that the typed verb lacks, it names a verb that has it.
+    /// Returns the text of a hint. If the hint suggests an option that the typed command does not accept, the text also
+    /// names a command that accepts the option.
     pub fn place_flags(&self, hint: &Hint) -> String {
         let mut text = String::new();
         for piece in hint.pieces() {

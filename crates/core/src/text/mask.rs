@@ -1,4 +1,7 @@
-//! Hides secrets in all that pinnace quotes of a task: its log, and its health check. Hosts, ports and plain words stay.
+//! Hides secrets in everything that pinnace quotes from a task: the log and the health check. Hosts, ports and plain
+//! words stay visible.
+//!
+//! Logs are kept only in memory, and only after they have passed through a `Mask`.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -9,32 +12,34 @@ use regex::Regex;
 use super::passwords::{MASK, is_plain, is_secret_name, keys_in, passwords_in_line, replace_passwords};
 use super::sanitize::clean;
 
-/// The least length of a secret that is looked for; shorter ones match by chance.
+/// The minimum length of a secret that is searched for. Shorter secrets would match by chance.
 const SHORTEST: usize = 4;
-/// The least length of a piece of a secret that is hidden. One that reads as words has to be twice as long.
+/// The minimum length of a fragment of a secret that gets hidden. A fragment that looks like ordinary words must be
+/// twice as long.
 const PIECE: usize = 8;
-/// The most bytes of a line that are kept.
+/// The maximum number of bytes that are kept of one line.
 const LONGEST: usize = 16 << 10;
-/// To hide such a password within a sentence would garble that, and tell the password.
+/// Common default passwords, which are not searched for. Masking such an ordinary word would garble sentences, and
+/// would reveal the password.
 const DEFAULTS: [&str; 12] = [
     "password", "secret", "admin", "root", "user", "test", "guest", "default", "postgres", "mysql", "redis", "example",
 ];
 
-/// What the runners of GitHub, Azure and `TeamCity` obey in a job's output.
+/// Matches the commands that the CI runners of GitHub, Azure and `TeamCity` execute when they appear in a job's output.
 static RUNNER_COMMAND: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(r"(##)([[:word:]]*\[)|((?:^| ):)(:[A-Za-z][[:word:]-]*(?: |::))").ok());
 
 #[derive(Default)]
 pub(crate) struct Mask {
-    /// Each with what is shown instead, the longest first.
+    /// Each known secret with its replacement text, the longest secret first.
     secrets: Vec<(String, String)>,
     pieces: HashSet<[u8; PIECE]>,
-    /// The values of the other variables.
+    /// The values of the environment variables that are not secret.
     public: Vec<String>,
 }
 
 impl Mask {
-    /// Finds the secrets in the variables (`NAME=value`) and the command of a task.
+    /// Creates a mask for the secrets in a task's environment variables (`NAME=value`) and command.
     pub(crate) fn new(variables: &[String], command: &[String]) -> Self {
         let variables = variables.iter().filter_map(|entry| entry.split_once('='));
         let (secret, public): (Vec<_>, Vec<_>) = variables.partition(|(name, value)| is_secret_variable(name, value));
@@ -65,16 +70,18 @@ impl Mask {
         self.secrets.iter().find(|(known, _)| known == secret).map(|(_, shown)| shown.as_str())
     }
 
-    /// Returns the words of a command without their passwords, which are hidden in other texts from now on.
+    /// Returns the words of a command with the passwords masked, and remembers the passwords so that they are hidden in
+    /// other text too.
     pub(crate) fn take_passwords(&mut self, words: &[String]) -> Vec<String> {
         replace_passwords(words, &mut |password| {
-            // A header's scheme is not always echoed with its token.
+            // A header's token may be logged without the scheme, such as `Bearer`, so remember the token alone.
             self.add(password.rsplit(' ').next().unwrap_or(password), MASK.to_owned());
             self.shown(password).unwrap_or(MASK).to_owned()
         })
     }
 
-    /// Notes the secrets that a line shows by their place, since other lines may have them without it.
+    /// Remembers the secrets that are recognizable from their context in `line`, because other lines may repeat the
+    /// secrets without that context.
     pub(crate) fn learn(&mut self, line: &str) {
         let line = &line[..line.floor_char_boundary(LONGEST)];
         for place in passwords_in_line(line).into_iter().filter(|place| !is_plain(&line[place.clone()])) {
@@ -82,7 +89,7 @@ impl Mask {
         }
     }
 
-    /// Returns a text as one clean line, without secrets, and without commands to a CI runner. It keeps its indentation.
+    /// Returns `text` as one sanitized line, with secrets masked and CI runner commands disabled. Indentation is kept.
     pub(crate) fn apply(&self, text: &str) -> String {
         let text = clean(&text[..text.floor_char_boundary(LONGEST)]);
         let mut places = passwords_in_line(&text);
@@ -108,7 +115,8 @@ impl Mask {
             .unwrap_or_default()
     }
 
-    /// Finds long pieces of secrets: a program that fails to parse a URL repeats a part of its password.
+    /// Finds long fragments of secrets in `text`. For example, a program that fails to parse a URL may log a part of
+    /// the password.
     fn pieces_in(&self, text: &str) -> Vec<Range<usize>> {
         let mut found: Vec<Range<usize>> = Vec::new();
         for (at, _) in text.as_bytes().array_windows().enumerate().filter(|(_, piece)| self.pieces.contains(*piece)) {
@@ -128,7 +136,8 @@ fn is_secret_variable(name: &str, value: &str) -> bool {
     is_secret_name(name, value) || is_hash || keys_in(value).next() == Some(0..value.len())
 }
 
-/// Finds a secret in a text. One that reads as a word does not count within a longer word.
+/// Finds the occurrences of `secret` in `text`. A secret that looks like an ordinary word is ignored inside a longer
+/// word.
 fn whole<'a>(text: &'a str, secret: &'a str) -> impl Iterator<Item = Range<usize>> {
     let places = text.match_indices(secret).map(|(at, _)| at..at + secret.len());
     places.filter(|place| {
@@ -138,7 +147,7 @@ fn whole<'a>(text: &'a str, secret: &'a str) -> impl Iterator<Item = Range<usize
     })
 }
 
-/// Masks some lines of a program with these variables (`NAME=value`) and this command.
+/// Masks the secrets in a program's output, given the program's environment variables (`NAME=value`) and command.
 pub fn masked_lines(lines: &[String], variables: &[String], command: &[String]) -> Vec<String> {
     let mut mask = Mask::new(variables, command);
     for line in lines {

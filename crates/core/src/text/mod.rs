@@ -1,4 +1,11 @@
-//! Text that comes from outside, and text that is written for people.
+//! Utilities for text that comes from outside pinnace, and for text that pinnace writes for people.
+//!
+//! - Making outside text safe: `sanitize` removes escape sequences, and `mask`, `passwords` and `redacted` hide
+//!   secrets.
+//! - Telling the operator what to do: `problem`, `hint`, `command` and `invocation`.
+//! - Reading files: `saved_text` decodes them, and `source_text` and `toml_entry` parse TOML with positions.
+//! - Parsing and formatting: `duration`, `size`, `name_list`, `sentence`, `grouping` and `hash`.
+//! - Searching and suggesting names: `fuzzy`.
 
 pub mod command;
 pub mod duration;

@@ -1,4 +1,4 @@
-//! Lists of names, and counts, in sentences.
+//! Formats lists of names and counts for use in sentences.
 
 /// Joins the first `most` names with commas, and adds the number of the remaining ones: `a, b and 3 more`.
 pub fn join_names<S: AsRef<str>>(names: &[S], most: usize) -> String {
@@ -19,15 +19,16 @@ pub fn plural(count: usize, noun: &str) -> String {
     if count == 1 { noun.to_owned() } else { format!("{noun}s") }
 }
 
-/// Lists names, or the first of very many.
+/// Joins names with commas for a hint. After the first 20 names, the rest are only counted.
 pub fn first_names(names: &[String]) -> String {
     join_names(names, NAMES)
 }
 
-/// The most names in a hint.
+/// The maximum number of names that a hint lists.
 const NAMES: usize = 20;
 
-/// Joins the words and names of parts: `environment DB_URL, MODE · secret db_pw_v2 → v3`.
+/// Formats pairs of a kind and a name, grouping adjacent pairs of the same kind:
+/// `environment DB_URL, MODE · secret db_pw_v2 → v3`.
 pub(crate) fn join_parts<'a>(parts: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
     let parts: Vec<(&str, &str)> = parts.into_iter().collect();
     let field = |same: &[(&str, &str)]| {

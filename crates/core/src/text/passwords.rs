@@ -1,4 +1,7 @@
-//! Passwords in a command, recognized by their place: after an option, in an assignment, a URL or a header.
+//! Finds and masks passwords in a command line.
+//!
+//! A password is recognized by its context: after an option, or in an assignment, a URL or a header. Start at
+//! [`without_passwords`]. `passwords/in_text.rs` handles log lines.
 
 mod in_text;
 
@@ -9,10 +12,9 @@ pub(crate) use in_text::{
 };
 use regex::{Captures, Regex};
 
-/// What is shown instead of a password.
 pub(crate) const MASK: &str = "***";
 
-/// The beginnings of the names of clients, and their short option for a password.
+/// Prefixes of the names of client programs, with the short option through which those clients take a password.
 const CLIENTS: [(&[&str], &str); 6] = [
     (&["redis-cli", "valkey-cli", "keydb-cli"], "-a"),
     (&["mysql", "mariadb", "mongo", "cqlsh", "cypher-shell", "rabbitmqadmin", "couchbase-cli", "sshpass"], "-p"),
@@ -22,30 +24,30 @@ const CLIENTS: [(&[&str], &str); 6] = [
     (&["curl"], "-b"),
 ];
 
-/// The name of an option, variable, parameter or header that holds a password.
+/// A regular expression for the name of an option, variable, parameter or header that holds a password.
 const NAME: &str = r"[[:word:].-]*(?i-u:pass|passwd|password|passphrase|pwd?|secret|token|auth|authorization|bearer|key|cookie|credentials?)";
 
-/// The places that hold a password in any text; the first group is the password.
+/// Regular expressions for credentials that can appear in any text. The first capture group is the password.
 const LOGINS: [&str; 4] = [
     r"://[^\s:/]*:(\S+)@",
     r"(?:https?|rediss?|nats)://([^\s:/@]+)@",
-    // A login without a scheme before an address, as Go's MySQL driver has it.
+    // Credentials before an address without a scheme, as Go's MySQL driver writes them.
     r"[[:word:]]:([^\s/]\S*)@(?:(?:tcp[46]?|unix)\(|[[:word:].-]+:[0-9]+(?-u:\b))",
     // A JSON web token.
     r"(?-u:\b)(eyJ[[:word:]-]+\.[[:word:]-]+\.[[:word:]-]*)",
 ];
 
-/// The most shells within shells that are looked into.
+/// How many levels of nested shell scripts are searched for passwords.
 const DEEPEST: usize = 4;
 
 struct Patterns {
-    /// A word of a script, with its quotes. A parser of shell words would lose their places.
+    /// Matches one word of a shell script, including quotes. A real shell parser would lose the positions of the words.
     word: Regex,
-    /// A word that announces a password.
+    /// Matches a word that is followed by a password, such as `--password`.
     announcement: Regex,
-    /// A text that only says where a password is.
+    /// Matches text that only refers to a password, such as `$DB_PASSWORD` or `$(cat FILE)`.
     reference: Regex,
-    /// The places within a word; the first group is the password.
+    /// Patterns that find a password inside a word. The first capture group is the password.
     places: Vec<Regex>,
 }
 
@@ -71,7 +73,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
     })
 });
 
-/// Returns a message without the logins of the addresses in it, and without the queries of those for the web.
+/// Masks the credentials in every URL or address in `text`, and the query string of every HTTP URL.
 pub fn without_logins(text: &str) -> String {
     static PLACES: LazyLock<Option<Vec<Regex>>> = LazyLock::new(|| {
         let query = r"(?i-u:https?)://[^\s?]*\?([^\s'`]+)";
@@ -92,13 +94,13 @@ pub fn without_logins(text: &str) -> String {
     text
 }
 
-/// Returns the words of a command or a health check without their passwords.
+/// Returns the words of a command or health check with each password replaced by `***`.
 pub fn without_passwords(words: &[String]) -> Vec<String> {
     replace_passwords(words, &mut |_| MASK.to_owned())
 }
 
 pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) -> String) -> Vec<String> {
-    // Most images have no health check, and need not pay for the patterns.
+    // Most images have no health check, so avoid compiling the patterns for them.
     if words.is_empty() {
         return Vec::new();
     }
@@ -110,9 +112,9 @@ pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) 
 struct CommandReader<'a> {
     patterns: &'static Patterns,
     replace: &'a mut dyn FnMut(&str) -> String,
-    /// The last two words.
+    /// The two words before the current word, the earlier one first.
     before: [String; 2],
-    /// The short options for a password of the clients that were named.
+    /// The short password options, such as `-p`, of the client programs seen so far in the command.
     options: Vec<&'static str>,
 }
 
@@ -129,7 +131,7 @@ impl CommandReader<'_> {
             .strip_prefix('-')
             .filter(|rest| rest.len() <= 5 && rest.chars().all(char::is_alphabetic))
             .and_then(|rest| rest.chars().last());
-        // For an unknown program, these may as well take a port or a path.
+        // For an unknown program, these options might take a port or a path instead of a password.
         let is_likely = ["-p", "-P", "-a"].contains(&last.as_str())
             && !bare.starts_with(['-', '/'])
             && bare.parse::<u16>().is_err();

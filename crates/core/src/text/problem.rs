@@ -1,13 +1,13 @@
-//! A reason with its hint: the form in which every refusal and failure reaches the operator.
+//! The form in which every refusal and failure reaches the operator: a reason and a hint.
 
 use crate::text::hint::Hint;
 
 /// Why something failed or cannot be done, and what to do about it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Problem {
-    /// What happened, and about what.
+    /// What went wrong, naming the object that is affected.
     pub why: String,
-    /// What helps when it is followed; empty if nothing is known to.
+    /// What the operator can do about the problem. Empty if no remedy is known.
     pub hint: Hint,
 }
 
@@ -16,7 +16,7 @@ impl Problem {
         Self { why: why.into(), hint: hint.into() }
     }
 
-    /// Puts what did not happen before the reason: `not started: …`.
+    /// Prefixes the reason with its consequence, as in `not started: …`.
     #[must_use]
     pub fn causing(self, consequence: &str) -> Self {
         Self { why: format!("{consequence}: {}", self.why), ..self }

@@ -1,6 +1,7 @@
 //! A wrapper for secret text: passwords and tokens.
 
-/// A secret text. It has no `Display` and no `Serialize`, and its `Debug` output is `***`.
+/// A secret string that cannot be printed by accident. The type implements neither `Display` nor `Serialize`, and
+/// `Debug` prints `***`.
 #[derive(Clone, PartialEq, Eq, derive_more::Debug)]
 #[debug("***")]
 pub struct Redacted(String);
@@ -10,7 +11,8 @@ impl Redacted {
         Self(text.into())
     }
 
-    /// Returns the plain text; only requests to a registry or an engine may use it, and a screen that is not recorded.
+    /// Returns the secret in plain text. Use this only for requests to a registry or a Docker Engine, or for a screen
+    /// that is not recorded.
     pub fn reveal(&self) -> &str {
         &self.0
     }

@@ -1,7 +1,7 @@
-//! Sanitising of text from outside before it is shown.
+//! Makes text from outside pinnace safe to display. Start at [`clean`].
 //!
-//! Labels, names, errors, logs and registry answers may hold anything: a title change, a write to the clipboard
-//! (OSC 52), a colour that is never reset, an override of the reading direction. Everything that a terminal would
+//! Labels, names, errors, logs and registry responses may contain anything: a title change, a write to the clipboard
+//! (OSC 52), a colour that is never reset, or an override of the reading direction. Everything that a terminal would
 //! execute (ECMA-48: C0, C1, escape sequences) is removed completely, and so are invisible characters.
 
 use std::borrow::Cow;
@@ -11,17 +11,18 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::text::size::size;
 
-/// The most zero-width characters, such as accents, that are kept behind one character: a terminal is sent all of them
-/// for a single cell.
+/// The maximum number of zero-width characters, such as accents, that are kept after one character. A terminal receives
+/// all of them for a single cell.
 const MARKS: usize = 4;
 
-/// Returns the text as one line: without escape sequences, control and invisible characters, and
-/// with a blank for each line break or tab.
+/// Returns `text` as one line that is safe to display. Escape sequences, control characters and invisible characters
+/// are removed, and each line break or tab becomes a space.
 pub fn clean(text: &str) -> String {
     if is_printable_ascii(text) { text.to_owned() } else { strip(text, false, |_, _| {}).into_owned() }
 }
 
-/// Returns whether each byte of a text is a character of one cell. Nearly all texts are, and need no Unicode table.
+/// True if `text` is all printable ASCII, so each byte takes one terminal cell. Nearly all text is, and then needs no
+/// Unicode tables.
 pub fn is_printable_ascii(text: &str) -> bool {
     let mut rest = text.as_bytes();
     while let [b' '..=b'~', after @ ..] = rest {
@@ -30,13 +31,13 @@ pub fn is_printable_ascii(text: &str) -> bool {
     rest.is_empty()
 }
 
-/// Returns the text like [`clean`], and reports the codes of each sequence that sets a style (SGR), with its place in the
-/// cleaned text.
+/// Sanitizes `text` like [`clean`], and calls `styled` for each style sequence (SGR) with the offset in the result and
+/// the sequence's codes.
 pub(crate) fn clean_styled(text: &str, styled: impl FnMut(usize, &str)) -> String {
     strip(text, false, styled).into_owned()
 }
 
-/// Returns the text like [`clean`], but with its line feeds, for logs. `\r\n` becomes `\n`.
+/// Sanitizes `text` like [`clean`] but keeps line feeds, for logs. `\r` is dropped before a line feed.
 pub fn lines(text: &str) -> String {
     strip(text, true, |_, _| {}).into_owned()
 }
@@ -48,14 +49,14 @@ pub fn quoted(text: &str) -> String {
     if !text.is_empty() && text.chars().all(plain) { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
 }
 
-/// Quotes a path for a shell, so that no verb takes it for a flag or a group.
+/// Quotes a path for a shell, and prefixes `./` if a command could mistake the path for a flag or a group's name.
 pub fn quoted_path(path: &std::path::Path) -> String {
     let text = path.to_string_lossy();
     let is_clear = !text.starts_with('-') && (text.contains('/') || text.contains('.'));
     quoted(&if is_clear { text.into_owned() } else { format!("./{text}") })
 }
 
-/// Cuts a text to about `most` bytes, and says how long it was.
+/// Truncates `text` to about `most` bytes. If anything was cut, the original size is appended.
 pub fn cut(mut text: String, most: usize) -> String {
     let all = text.len();
     if all > most {
@@ -119,7 +120,7 @@ fn strip(text: &str, keep_lines: bool, mut styled: impl FnMut(usize, &str)) -> C
     Cow::Owned(out)
 }
 
-/// Skips one escape sequence; `after` is the text behind its ESC. Returns the rest.
+/// Skips one escape sequence and returns the remaining text. `after` is the text after the ESC character.
 fn escape(after: &str) -> &str {
     let Some(c) = after.chars().next() else { return after };
     let rest = &after[c.len_utf8()..];
@@ -144,24 +145,26 @@ fn control_sequence(after: &str) -> &str {
     rest.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(rest)
 }
 
-/// Returns the codes of a control sequence that sets a style; `after` is the text behind its introducer.
+/// Returns the codes of a style sequence (SGR), or `None` for any other control sequence. `after` is the text after the
+/// sequence's introducer.
 fn style_codes(after: &str) -> Option<&str> {
     let codes = &after[..after.find(|c: char| !matches!(c, '0'..=';'))?];
     after[codes.len()..].starts_with('m').then_some(codes)
 }
 
-/// Skips a string sequence (OSC, DCS, SOS, PM, APC), and returns the rest.
+/// Skips a string sequence (OSC, DCS, SOS, PM, APC) and returns the remaining text.
 ///
-/// If it does not end on its line, only its introducer is removed: a lone `ESC ]` must not hide the rest of a log.
+/// If the sequence does not end on the same line, only the introducer is removed, so that a lone `ESC ]` cannot hide
+/// the rest of a log.
 fn string(after: &str, ends_with_bell: bool) -> &str {
     for (at, c) in after.char_indices() {
         let next = &after[at + c.len_utf8()..];
         match c {
             '\u{9c}' | '\x18' | '\x1a' => return next,
             '\x07' if ends_with_bell => return next,
-            // `ESC \` ends it; any other escape cancels it and starts a new sequence.
+            // `ESC \` ends the string. Any other escape cancels the string and starts a new sequence.
             '\x1b' => return next.strip_prefix('\\').unwrap_or(&after[at..]),
-            // Another C1 introducer cancels it too, which keeps the run time linear.
+            // Another C1 introducer also cancels the string, which keeps the run time linear.
             '\u{90}' | '\u{98}' | '\u{9b}' | '\u{9d}'..='\u{9f}' => return &after[at..],
             '\n' | '\r' => return after,
             _ => {}
@@ -170,13 +173,13 @@ fn string(after: &str, ends_with_bell: bool) -> &str {
     after
 }
 
-/// Returns whether this is a Unicode line or paragraph separator, at which some terminals and editors break lines.
+/// True for the Unicode line and paragraph separators, at which some terminals and editors break lines.
 fn is_break(c: char) -> bool {
     matches!(c, '\u{2028}' | '\u{2029}')
 }
 
-/// Returns whether a character is invisible: the default ignorable code points of Unicode 16 (`DerivedCoreProperties`)
-/// and the annotation characters.
+/// True for an invisible character: a default ignorable code point of Unicode 16 (`DerivedCoreProperties`), or an
+/// annotation character.
 fn is_invisible(c: char) -> bool {
     matches!(
         c,
@@ -200,8 +203,8 @@ fn is_invisible(c: char) -> bool {
     )
 }
 
-/// Returns whether a character is a format character that [`is_invisible`] does not have: the marks that some scripts
-/// put around numbers and words (Unicode category Cf).
+/// True for the format characters (Unicode category Cf) that [`is_invisible`] does not cover: the marks that some
+/// scripts put around numbers and words.
 fn is_format(c: char) -> bool {
     matches!(
         c,
@@ -216,13 +219,13 @@ fn is_format(c: char) -> bool {
     )
 }
 
-/// Returns JSON text with every control, format and invisible character in its strings escaped: what a program reads
-/// stays the same, and a terminal that shows it obeys nothing.
+/// Escapes every control, format and invisible character in JSON text. Programs parse the same values as before, but a
+/// terminal has nothing to execute.
 pub fn json(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut steps = [0; 2];
     for c in text.chars() {
-        // A line feed is white space between the values: within a string it is escaped already.
+        // A raw line feed can only be white space between values, because line feeds in strings are already escaped.
         if c == '\n' || !(c.is_control() || is_invisible(c) || is_format(c) || is_break(c)) {
             out.push(c);
             continue;
@@ -234,7 +237,7 @@ pub fn json(text: &str) -> String {
     out
 }
 
-/// Keeps so many bytes of a text, half of them from each end.
+/// Shortens `text` to about `most` bytes by replacing the middle with an ellipsis.
 pub fn without_middle(mut text: String, most: usize) -> String {
     if text.len() > most {
         text.replace_range(text.floor_char_boundary(most / 2)..text.floor_char_boundary(text.len() - most / 2), "…");
@@ -242,7 +245,7 @@ pub fn without_middle(mut text: String, most: usize) -> String {
     text
 }
 
-/// Joins the words of a command for a shell.
+/// Joins words into a shell command line, quoting each word if necessary.
 pub fn command_line(words: &[String]) -> String {
     words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
 }

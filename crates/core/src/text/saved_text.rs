@@ -1,11 +1,12 @@
-//! Text as editors and shells save it, and the size limit of each kind of file.
+//! Decodes files in the encodings and line endings that editors and shells produce, and sets a size limit for each kind
+//! of file.
 
 use crate::text::size::size;
 
-/// A kind of file that people give to pinnace.
+/// A kind of input file. The kind determines the file's size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FileKind {
-    /// The configuration, a keymap, a theme or a contract.
+    /// The configuration file, a keymap, a theme or a contract.
     Configuration,
     /// A pin document, or the spec of a database that is converted to one.
     Pins,
@@ -15,17 +16,17 @@ pub enum FileKind {
     StackFile,
     EnvFile,
     VersionManifest,
-    /// Docker's `config.json`, or the description of a context.
+    /// Docker's `config.json`, or the metadata file of a Docker context.
     Docker,
     /// Certificates or a key, in PEM.
     Certificates,
     Recording,
-    /// A world for the simulator.
+    /// A file that describes a simulated swarm for `pinnace sim`.
     Scenario,
 }
 
 impl FileKind {
-    /// All kinds, with their names in the manual.
+    /// Every kind of file, with the name that the manual uses for the kind.
     pub const ALL: [(Self, &'static str); 11] = [
         (Self::Configuration, "configuration, keymap, theme, contract"),
         (Self::Pins, "pins"),
@@ -40,7 +41,8 @@ impl FileKind {
         (Self::Scenario, "world for `sim`"),
     ];
 
-    /// Returns the largest file that is read, in bytes. Parsed JSON can take a hundred times its size.
+    /// Returns the maximum size in bytes for this kind of file. Limits are needed because parsed JSON can take a
+    /// hundred times the file's size in memory.
     pub const fn limit(self) -> u64 {
         match self {
             Self::Configuration | Self::Pins => 1_000_000,
@@ -53,16 +55,17 @@ impl FileKind {
         }
     }
 
-    /// Says that a file is beyond the limit.
+    /// Returns the error message for a file that exceeds the size limit.
     pub fn too_large(self) -> String {
         format!("the file is larger than {}", size(self.limit()))
     }
 }
 
-/// Decodes UTF-8 or UTF-16, with or without a byte order mark, and ends each line with a line feed alone.
+/// Decodes UTF-8 or UTF-16, with or without a byte order mark, and converts line endings to line feeds.
 ///
 /// # Errors
-/// Where the bytes are neither, as a clause.
+///
+/// A clause that says where the bytes are not valid text.
 pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
     decode_exactly(bytes).map(|(text, _)| tidy(text))
 }
@@ -76,12 +79,15 @@ impl Encoding {
     }
 }
 
-/// Decodes like [`decode`], but keeps the mark and the line ends, so that the text can be written back.
+/// Decodes UTF-8 or UTF-16 like [`decode`], but keeps the byte order mark and the line endings so that the file can be
+/// written back.
 ///
 /// # Errors
-/// Where the bytes are no text.
+///
+/// A clause that says where the bytes are not valid text.
 pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
-    // Each format that pinnace reads begins with a character of ASCII, so a zero beside it shows UTF-16.
+    // Every format that pinnace reads starts with an ASCII character, so a zero byte next to the first character
+    // indicates UTF-16.
     Ok(match bytes[..] {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
             return Err("the file is UTF-32: save it as UTF-8".to_owned());
@@ -95,7 +101,7 @@ pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
     })
 }
 
-/// Decodes like [`decode`], but replaces what is not UTF-8.
+/// Decodes a file like [`decode`], but replaces invalid UTF-8 instead of failing.
 pub fn decode_lossy(bytes: Vec<u8>) -> String {
     if bytes.iter().take(4).any(|byte| *byte == 0) {
         return decode(bytes).unwrap_or_default();

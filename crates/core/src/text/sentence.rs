@@ -1,6 +1,10 @@
-//! Messages and hints are clauses, so that they can follow `warning CODE:` or `hint:`. Where they stand alone, they become sentences.
+//! Turns clauses into sentences.
+//!
+//! Messages and hints are written as clauses, so that they can follow `warning CODE:` or `hint:`. A clause that is
+//! shown alone needs a capital letter and a full stop.
 
-/// The words with which a statement begins unless it begins with a name, whose case must stay.
+/// The words that are capitalized at the start of a statement. Any other first word may be a name, whose case must not
+/// change.
 const OPENERS: [&str; 27] = [
     "a",
     "after",
@@ -31,7 +35,7 @@ const OPENERS: [&str; 27] = [
     "your",
 ];
 
-/// The words with which one begins if it leaves its subject out.
+/// The verbs that start a clause without a subject. Such a clause gets "It" as its subject.
 const VERBS: [&str; 8] = ["accepts ", "goes ", "has ", "is ", "rolls ", "runs ", "starts ", "stops "];
 
 pub fn statement(clause: &str) -> String {
@@ -41,7 +45,8 @@ pub fn statement(clause: &str) -> String {
     end(&begin(clause, |word| OPENERS.contains(&word)))
 }
 
-/// Makes the sentence of a hint, which begins with a verb unless it begins with a command or a key.
+/// Turns a hint into a sentence. The first word is capitalized, unless the hint starts with a command or a key instead
+/// of a verb.
 pub fn instruction(clause: &str) -> String {
     end(&begin_instruction(clause))
 }

@@ -1,4 +1,4 @@
-//! Sizes in bytes, formatted for people and parsed from configuration.
+//! Formats sizes in bytes for display, and parses sizes in configuration files.
 
 /// Formats a size in the largest decimal unit it reaches: `999 B`, `1.5 kB`, `412 MB`, `2.1 GB`.
 /// Digits are cut off, not rounded.

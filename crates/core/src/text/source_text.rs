@@ -1,4 +1,4 @@
-//! The text of a configuration file: its syntax errors, and warnings with a position.
+//! The text of a configuration file, and warnings that point to a line and column in that text.
 
 use std::fmt;
 use std::ops::Range;
@@ -6,16 +6,17 @@ use std::sync::{Arc, OnceLock};
 
 use toml::de::DeTable;
 
-/// The most warnings that are listed: a file that is no configuration at all has one for each line.
+/// The maximum number of warnings that are listed. A file that is not a configuration at all would produce a warning
+/// for every line.
 pub const WARNINGS: usize = 100;
 
-/// The text of one file, with the name used in warnings.
+/// The contents of a file, together with the file name to use in warnings.
 #[derive(Debug, Clone)]
 pub struct SourceText<'t> {
-    /// The path or name of the file.
     pub file: &'t str,
     pub text: &'t str,
-    /// The byte offsets at which the lines start: a file can have a warning for each.
+    /// The byte offset at which each line starts. The offsets are cached because a file can have a warning on every
+    /// line.
     line_starts: OnceLock<Arc<[usize]>>,
 }
 
@@ -32,13 +33,13 @@ impl<'t> SourceText<'t> {
         Self { file, text, line_starts: OnceLock::new() }
     }
 
-    /// Returns the file's name without folders and `.toml`, as settings and `inherits` refer to it.
+    /// Returns the file name without directories and `.toml`. Settings and `inherits` refer to a file by this name.
     pub fn name(&self) -> &'t str {
         let base = self.file.rsplit(['/', '\\']).next().unwrap_or(self.file);
         base.strip_suffix(".toml").unwrap_or(base)
     }
 
-    /// Makes a warning about a span of this text.
+    /// Creates a warning that points to the start of the byte range `span`.
     pub fn warning(&self, span: &Range<usize>, message: impl Into<String>, hint: Option<String>) -> ConfigWarning {
         self.place(span.start).warning(message, hint)
     }
@@ -67,7 +68,8 @@ impl<'t> SourceText<'t> {
     }
 }
 
-/// Describes an error of the TOML parser. A character that only looks like a blank or a quote is named, as nobody would see it.
+/// Describes a TOML syntax error. If the line has a character that only looks like a space or a quote, the message
+/// names that character, because the user cannot see the difference.
 pub(crate) fn syntax_message(text: &str, error: &toml::de::Error) -> String {
     let start = error.span().and_then(|span| text.get(..span.start)?.rfind('\n')).map_or(0, |at| at + 1);
     let line = text[start..].split(['\n', '#']).next().unwrap_or_default();
@@ -81,18 +83,17 @@ pub(crate) fn syntax_message(text: &str, error: &toml::de::Error) -> String {
     format!("{}{}", error.message().trim(), named.unwrap_or_default())
 }
 
-/// A position in a file, kept after its text is gone.
+/// A line and column in a file. The position stays usable after the file's text is dropped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigPosition {
-    /// The file, as the caller named it.
     pub file: String,
-    /// The line, from 1.
+    /// The line number, counted from 1.
     pub line: usize,
     pub(crate) column: usize,
 }
 
 impl ConfigPosition {
-    /// Makes a warning about this position.
+    /// Creates a warning at this position. Control characters in the message and the hint are replaced.
     pub fn warning(&self, message: impl Into<String>, hint: Option<String>) -> ConfigWarning {
         ConfigWarning {
             file: self.file.clone(),
@@ -104,14 +105,13 @@ impl ConfigPosition {
     }
 }
 
-/// A part of a file that could not be used; the rest of the file was.
+/// A warning about a part of a file that could not be used. The rest of the file still applies.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub struct ConfigWarning {
-    /// The file, as the caller named it.
     pub file: String,
-    /// The line, from 1.
+    /// The line number, counted from 1.
     pub line: usize,
-    /// The column in characters, from 1.
+    /// The column in characters, counted from 1.
     pub column: usize,
     pub message: String,
     pub hint: Option<String>,
@@ -123,7 +123,7 @@ impl ConfigWarning {
         Self { hint: Some(printable(hint)), ..self }
     }
 
-    /// Returns the position as editors take it: `config.toml:2:7`.
+    /// Returns the position in the form that editors accept: `config.toml:2:7`.
     pub fn place(&self) -> String {
         format!("{}:{}:{}", self.file, self.line, self.column)
     }
@@ -139,7 +139,7 @@ impl fmt::Display for ConfigWarning {
     }
 }
 
-/// Replaces control characters, which TOML allows as escapes, so that none gets into a message.
+/// Replaces control characters other than line feeds. TOML allows them as escapes, and they must not reach a message.
 fn printable(text: &str) -> String {
     text.chars().map(|c| if c.is_control() && c != '\n' { '\u{fffd}' } else { c }).collect()
 }

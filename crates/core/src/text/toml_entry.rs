@@ -1,5 +1,6 @@
-//! The walk over a TOML file that settings, keymaps, themes, contracts and pins share. serde would stop at the first mistake,
-//! and these files report all of theirs.
+//! Helpers for walking a TOML file entry by entry, shared by settings, keymaps, themes, contracts and pins.
+//!
+//! These files report all their mistakes at once, whereas serde would stop at the first mistake.
 
 use std::ops::Range;
 
@@ -30,12 +31,13 @@ impl<'a> TomlEntry<'a> {
         entries
     }
 
-    /// `None` if the value is not a table.
+    /// Returns the entries of the table in this value, in file order. `None` if the value is not a table.
     pub fn entries(&self) -> Option<Vec<Self>> {
         Some(Self::all(self.text, self.value.as_table()?))
     }
 
-    /// Returns the items of a list, each under the list's key. Any other value counts as a list of one.
+    /// Returns the items of an array, each as an entry with the array's key. Any other value is treated as an array of
+    /// one item.
     pub fn items(&self) -> Vec<Self> {
         let DeValue::Array(items) = self.value else { return vec![self.clone()] };
         items.iter().map(|item| Self { value: item.get_ref(), span: item.span(), ..self.clone() }).collect()
@@ -45,7 +47,7 @@ impl<'a> TomlEntry<'a> {
         self.entries().ok_or_else(|| self.mistyped("a table"))
     }
 
-    /// A single table is accepted with a warning.
+    /// Returns the tables in an array of tables (`[[key]]`). A single `[key]` table is accepted with a warning.
     pub(crate) fn tables(&self, warnings: &mut Vec<ConfigWarning>) -> Vec<Self> {
         if self.value.is_table() {
             warnings.push(self.key_warning(format!("`[{0}]` should be `[[{0}]]`", self.key)));
@@ -90,7 +92,8 @@ impl<'a> TomlEntry<'a> {
         self.text.warning(&self.key_span, message, None)
     }
 
-    /// `noun` says what the key should have been, such as `section`.
+    /// Creates the warning for an unknown key, and suggests the closest of the `known` names. `noun` is what the
+    /// message calls the key, such as `section`.
     pub fn unknown<'n>(&self, noun: &str, known: impl IntoIterator<Item = &'n str>) -> ConfigWarning {
         self.text.warning(&self.key_span, format!("unknown {noun} `{}`", self.key), did_you_mean(self.key, known))
     }
@@ -114,7 +117,7 @@ impl<'a> TomlEntry<'a> {
     }
 }
 
-/// Reads each entry; one with a mistake is left out.
+/// Applies `read` to each entry and returns the successful results. Errors are added to `mistakes`.
 pub fn read_each<T, E>(
     entries: &[TomlEntry<'_>],
     read: impl Fn(&TomlEntry<'_>) -> Result<T, E>,
@@ -123,7 +126,7 @@ pub fn read_each<T, E>(
     entries.iter().filter_map(|entry| keep(read(entry), mistakes)).collect()
 }
 
-/// Returns the value, or notes the mistake.
+/// Returns the value of a successful result. An error is added to `mistakes` instead.
 pub fn keep<T, E>(result: Result<T, E>, mistakes: &mut Vec<E>) -> Option<T> {
     result.map_err(|mistake| mistakes.push(mistake)).ok()
 }

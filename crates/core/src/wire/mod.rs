@@ -1,7 +1,8 @@
-//! The versioned JSON formats of files, output and journal.
+//! The versioned JSON formats of plan files, `--json` output and the journal.
 //!
-//! A plan file, `--json` output and a journal record use the same types. Within a version, fields are only added, and
-//! readers keep keys that they do not know.
+//! All three use the same types, which are in [`v1`]. Within a version, fields are only ever added, and readers keep
+//! the keys that they do not know. `spec_hashes.rs` removes the hashes of service specs from a plan before the plan is
+//! printed.
 
 mod spec_hashes;
 pub mod v1;

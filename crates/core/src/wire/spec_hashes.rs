@@ -1,18 +1,22 @@
-//! Plans as they are printed. A hash of a spec covers the values of its variables, so whoever knows the rest of the spec can test a
-//! guessed password against it. Only saved plans and the journal are read back, and only they keep those hashes.
+//! Removes the hashes of service specs from plans before the plans are printed.
+//!
+//! A spec's hash covers the values of environment variables, so anybody who knows the rest of the spec could test a
+//! guessed password against the hash. Only saved plans and the journal keep the hashes, because only they are read
+//! back.
 
 use serde::Serialize;
 use serde_json::{Value, json};
 
-/// The keys under which a plan has the hash of a spec, or of a part of one.
+/// The JSON keys under which a plan stores the hash of a service spec, or of a part of a spec.
 const HASH_KEYS: [&str; 6] = ["rest", "spec", "labelled", "template", "outer", "text"];
-/// The number of digits of the shortest such hash.
+/// The length in hexadecimal digits of the shortest spec hash.
 const MIN_DIGITS: usize = 32;
 const PLACEHOLDER: &str = "redacted";
 
-/// Returns the JSON of a plan or a change's record, with a placeholder for each hash of a spec.
+/// Returns the JSON of a plan or a change record, with each spec hash replaced by a placeholder.
 ///
-/// It works on the stored form, so that it also reaches the steps and keys of a newer version.
+/// The replacement works on the serialized form, so that it also covers steps and keys written by a newer version of
+/// pinnace.
 pub fn without_spec_hashes(plan: &impl Serialize) -> Value {
     let mut value = json!(plan);
     redact(&mut value);

@@ -1,4 +1,8 @@
-//! Version 1 of the JSON formats: plan, record, status, history and image information.
+//! Version 1 of the JSON formats, which `docs/reference/json.md` describes for users.
+//!
+//! This file has the output of `status`, `history`, `events`, `logs`, `record` and `journal`, starting with
+//! [`StatusOutput`]. The files in `v1/` have the output of the other commands. Plans and change records are re-exported
+//! from their own modules.
 
 mod changes;
 mod image_search;
@@ -52,22 +56,23 @@ use crate::time::Time;
 /// The output of `pinnace status --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusOutput {
-    /// The name of the cluster: its Docker context, or its address without one.
+    /// The name of the cluster's Docker context, or the cluster's address if there is no context.
     pub cluster: String,
     /// The nodes, sorted by host name.
     pub nodes: Vec<StatusNode>,
     /// The services, the most urgent state first.
     pub services: Vec<StatusService>,
-    /// What the engine listed and pinnace could not understand: `2 services could not be read`.
+    /// Messages about objects that the Docker Engine listed but pinnace could not parse, such as
+    /// `2 services could not be read`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreadable: Vec<String>,
-    /// What the cluster cannot do although it answers; absent if it can do everything.
+    /// How the cluster is impaired even though it responds. Absent if the cluster works fully.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub degraded: Option<StatusDegradation>,
-    /// The databases about which a control plane answered; absent if there are none.
+    /// The databases that a pgEdge control plane reported. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub databases: Vec<StatusDatabase>,
-    /// Set if the swarm has releases, and not their key; absent otherwise.
+    /// True if the swarm has stored releases but their encryption key is missing. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub release_key_lost: bool,
     /// The running services whose logs were not read.
@@ -75,21 +80,17 @@ pub struct StatusOutput {
     pub unread_logs: Vec<String>,
 }
 
-/// A limit of a cluster that answers, in [`StatusOutput`].
+/// Describes a cluster that responds but does not work fully, in [`StatusOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusDegradation {
     /// The state: `cut off`, `write failed` or `slow`.
     pub state: String,
-    /// The description of the state.
     pub text: String,
-    /// The advice for the operator.
     pub hint: String,
 }
 
-/// A node in [`StatusOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusNode {
-    /// The host name.
     pub hostname: String,
     /// The role: `manager` or `worker`.
     pub role: String,
@@ -97,79 +98,81 @@ pub struct StatusNode {
     pub state: String,
     /// The availability: `active`, `pause` or `drain`.
     pub availability: String,
-    /// The conditions in which it takes no new tasks, with their origin as far as it is known.
+    /// The conditions that keep the node from accepting new tasks, each with its origin if known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<StatusCondition>,
-    /// By how many seconds its clock is ahead of the leader's, or behind if negative; absent unless the difference is large.
+    /// How many seconds the node's clock is ahead of the leader's clock, or behind if negative. Absent unless the
+    /// difference is large.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock_ahead_seconds: Option<i64>,
-    /// What is wrong with it and why; absent if there is nothing to say.
+    /// What is wrong with the node, and why. Absent if there is nothing to report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
 }
 
-/// A service in [`StatusOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusService {
-    /// The service's name, with the stack's prefix where it has one.
+    /// The service's full name, including any stack prefix.
     pub name: String,
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The member of the group that the service belongs to.
+    /// The name of the group member that the service belongs to.
     pub member: String,
     /// The image reference in the service's spec.
     pub image: String,
     /// The digest in the image reference; `null` if it has only a tag.
     pub digest: Option<Digest>,
-    /// The number of tasks that run, not counting those on nodes that are down.
+    /// The number of running tasks, not counting tasks on nodes that are down.
     pub running: u64,
-    /// The number of wanted tasks.
     pub desired: u64,
-    /// The state, a word of [`State::label`](crate::swarm::HealthState::label).
+    /// The service's health, as one of the labels of [`HealthState`](crate::swarm::HealthState::label).
     pub state: String,
-    /// The service as the console and the table of `status` show it.
+    /// The service's row as the console and the table of `pinnace status` show it.
     #[serde(default)]
     pub summary: StatusSummary,
     #[serde(default)]
     pub ports: Vec<StatusPort>,
-    /// The newest task error, or the reason why a task is pending; only if the state needs attention.
+    /// The newest task error, or the reason why a task is pending. Only set if the service's state needs attention.
     pub error: Option<String>,
-    /// The newest crashes of tasks with the present image and template; absent if there are none.
+    /// The recent crashes of tasks with the current image and task template. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crashes: Option<StatusCrashes>,
-    /// What changed since the last revision that worked; absent unless the service fails and more than its image changed.
+    /// What changed since the last working revision. Absent unless the service is failing and more than the image
+    /// changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed: Option<StatusChanged>,
-    /// What it has again although it was rolled back; absent if nothing is back, or that was accepted.
+    /// What was deployed again after being rolled back. Absent if nothing came back, or if the operator accepted the
+    /// return.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<StatusReturned>,
-    /// The image of its pin; absent unless it has drifted from that.
+    /// The image that the service is pinned to. Absent unless the service has drifted from that pin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drifted_from: Option<String>,
-    /// Absent unless its last update was a rollback by Docker.
+    /// Details of Docker's own rollback. Absent unless the service's last update was such a rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rolled_back: Option<StatusRolledBack>,
-    /// What is known of it as a member of a database; absent if it is none.
+    /// The service's role and replication state in a database. Absent if the service is not a database member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<StatusMember>,
-    /// What is wrong with it and why; absent if there is nothing to say.
+    /// What is wrong with the service, and why. Absent if there is nothing to report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
-    /// What is wrong although its tasks run.
+    /// Problems that the service has even though its tasks are running.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concerns: Vec<Concern>,
-    /// What to do, by its diagnosis and the concerns about it and its servers.
+    /// The recommended next step, based on the diagnosis and on the concerns about the service and the services that it
+    /// depends on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
 }
 
-/// The summary of a service in [`StatusService`]. Its words are for people, and may change.
+/// A service's state as pinnace displays it. The wording is meant for people and may change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusSummary {
     pub state: String,
-    /// The image that serves: that of the spec, unless only old tasks run.
+    /// The image that is serving. This is the image in the service's spec, unless only old tasks are running.
     pub image: String,
-    /// Says that tasks still run another image than the spec's; `null` if none does.
+    /// A note that some tasks still run an image other than the one in the spec. `null` if no task does.
     pub old_version: Option<String>,
     /// One line that explains the state; `null` if there is nothing to explain.
     pub explanation: Option<String>,
@@ -186,31 +189,31 @@ impl From<Summary> for StatusSummary {
     }
 }
 
-/// Docker's own rollback, in [`StatusService`].
+/// A rollback that Docker performed instead of pinnace, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusRolledBack {
-    /// `engine` after a failed update, `client` for `docker service rollback`.
+    /// Who started the rollback: `engine` after a failed update, or `client` for `docker service rollback`.
     pub by: String,
     pub at: Option<Time>,
-    /// The image that it took out; `null` if the image stayed, or is not known any more.
+    /// The image that the rollback replaced. `null` if the image did not change, or is no longer known.
     pub image: Option<String>,
     pub text: String,
 }
 
-/// A member of a database, in [`StatusService`].
+/// A service's role and replication state in a database, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusMember {
     /// `primary`, `replica` or `unknown`.
     pub role: String,
-    /// Whether it streams; `null` for a primary, and if that is unknown.
+    /// True if the replica is streaming from the primary. `null` for a primary, or if unknown.
     pub streams: Option<bool>,
-    /// The bytes by which it is behind the primary; `null` if unknown.
+    /// How many bytes the replica is behind the primary. `null` if unknown.
     pub lag: Option<u64>,
-    /// `port`, `exec`, `job`, `log` or `control plane`.
+    /// How the member's state was obtained: `port`, `exec`, `job`, `log` or `control plane`.
     pub source: String,
-    /// The time at which that was so.
+    /// When the member's state was observed.
     pub at: Time,
-    /// All of it in words.
+    /// The member's state, described for people.
     pub text: String,
 }
 
@@ -218,61 +221,61 @@ pub struct StatusMember {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusDatabase {
     pub group: String,
-    /// The control plane's word for its state.
+    /// The database's state, as the control plane names it.
     pub state: String,
     /// The version of the control plane.
     pub control_plane: String,
     pub postgres_version: String,
-    /// The types of the tasks that have not ended.
+    /// The types of the control plane's unfinished tasks for this database.
     pub tasks: Vec<String>,
 }
 
 /// What changed in a failing service, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusChanged {
-    /// The difference in words, without the values of variables.
+    /// A description of what changed, without the values of environment variables.
     pub text: String,
-    /// The time at which the revision that worked was replaced; `null` if unknown.
+    /// When the last working revision was replaced. `null` if unknown.
     pub at: Option<Time>,
 }
 
 /// What another tool deployed again after a rollback, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusReturned {
-    /// The id of the rollback, or of the change that was ordered back.
+    /// The id of the rollback, or of the change that an operator ordered to roll back.
     pub change: ChangeId,
-    /// The operator who rolled it back; `null` if unknown.
+    /// The operator who ran the rollback. `null` if unknown.
     pub by: Option<String>,
     /// The time of the rollback; `null` if unknown.
     pub at: Option<Time>,
-    /// The operator's reason; `null` without one.
+    /// The reason that the operator gave for the rollback. `null` if none was given.
     pub reason: Option<String>,
-    /// The image that is back; `null` if only other parts are.
+    /// The image that was deployed again after the rollback. `null` if only other parts of the spec came back.
     pub image: Option<String>,
-    /// The names of the other parts that are back, such as `environment.DB_URL`.
+    /// The other parts of the spec that were deployed again after the rollback, such as `environment.DB_URL`.
     pub parts: Vec<String>,
-    /// All of this in a sentence.
+    /// One sentence that describes the rollback and what was deployed again.
     pub text: String,
 }
 
-/// The newest crashes of a service in [`StatusService`].
+/// Statistics about a service's recent crashes, in [`StatusService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusCrashes {
-    /// The number of crashes in the ten minutes before the newest one.
+    /// The number of crashes in the ten minutes before the newest crash.
     pub count: u64,
-    /// The time from the start of the first of these tasks to the end of the last, in seconds.
+    /// The number of seconds from the start of the first crashed task to the end of the last.
     pub seconds: u64,
     /// The mean time between two crashes in the same slot, in seconds; `null` for a single crash, or if the times differ much.
     pub every_seconds: Option<u64>,
-    /// The exit codes, each once.
+    /// The distinct exit codes of the crashed tasks.
     pub exits: Vec<i64>,
-    /// The number of known crashes in the last hour, with earlier images too.
+    /// The number of known crashes in the last hour, including crashes of earlier images.
     pub last_hour: u64,
-    /// Set if there were no others in the last hour.
+    /// True if `last_hour` is known to include every crash of the last hour.
     pub is_complete: bool,
     /// The memory limit of each task in bytes; `null` for none.
     pub memory_limit: Option<u64>,
-    /// All of this in a sentence.
+    /// One sentence that summarizes the crashes.
     pub text: String,
 }
 
@@ -281,79 +284,80 @@ pub struct StatusCrashes {
 pub struct HistoryOutput {
     /// The changes in the swarm's journal, newest first.
     pub changes: Vec<HistoryChange>,
-    /// What happened without pinnace as far as this machine saw it, newest first.
+    /// The events that this machine observed and that pinnace did not cause, newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<HistoryExternalEvent>,
     /// Changes that exist only in this machine's local log: pruned from the swarm's journal, or made in a store
     /// that no longer exists. Newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub local_only: Vec<HistoryChange>,
-    /// Images that other tools deployed, as they were recorded; newest first. Empty unless a group is named.
+    /// The recorded images that other tools deployed, newest first. Empty unless the command names a group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub external: Vec<ExternalDeployEntry>,
-    /// The rollback candidates of a service, newest first, then immutable tags of its repository.
-    /// Empty unless a service is named.
+    /// The images that a service can be rolled back to, newest first, followed by the immutable tags of the service's
+    /// repository. Empty unless the command names a service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub candidates: Vec<HistoryCandidate>,
-    /// The revisions of a service of which the engine has a copy: the present one, then those that ran. Empty unless a service is
-    /// named.
+    /// The revisions of a service that the Docker Engine has a copy of: the current revision, then earlier revisions
+    /// that ran. Empty unless the command names a service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub revisions: Vec<HistoryRevision>,
 }
 
-/// A revision in [`HistoryOutput`].
+/// One version of a service's task template and image, in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryRevision {
-    /// The id that `--to` accepts.
+    /// The revision's id, which `--to` accepts.
     pub id: String,
     #[serde(flatten)]
     pub image: SpecImage,
-    /// Set on the revision that the service's spec has now.
+    /// True if this is the service's current revision.
     #[serde(rename = "now")]
     pub is_now: bool,
-    /// The time at which the service is last known to have had it.
+    /// The last time at which the service is known to have had this revision.
     pub last: Option<Time>,
-    /// How it fared, in the words of [`HistoryCandidate::result`].
+    /// The outcome of the revision's last run, with the same values as [`HistoryCandidate::result`].
     pub result: String,
-    /// Its difference from the revision before it, in words; `None` for the oldest one.
+    /// A description of how this revision differs from the previous revision. `None` for the oldest revision.
     pub difference: Option<String>,
-    /// Set if it differs from the present revision in more than the image.
+    /// True if this revision differs from the current revision in more than the image.
     #[serde(rename = "other_parts")]
     pub has_other_parts: bool,
 }
 
-/// A rollback candidate in [`HistoryOutput`].
+/// An image that a service can be rolled back to, in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryCandidate {
     /// The image, in a form that `--to` accepts.
     #[serde(flatten)]
     pub image: SpecImage,
-    /// Set on the image that the service's spec has now.
+    /// True if this is the image in the service's current spec.
     #[serde(rename = "now")]
     pub is_now: bool,
-    /// The time at which the service is last known to have had the image; for a tag that it never had, the build time.
+    /// The last time at which the service is known to have had the image. For a tag that the service never had, this is
+    /// the build time.
     pub last: Option<Time>,
-    /// The outcome of its last run: `running`, `ran`, `runs-in-sibling`, `ran-then-failed`, `failed`, `never-started`, `unknown` or `never-ran`.
+    /// The outcome of the image's last run: `running`, `ran`, `runs-in-sibling`, `ran-then-failed`, `failed`,
+    /// `never-started`, `unknown` or `never-ran`.
     pub result: String,
     /// The longest known run time in seconds.
     pub ran_seconds: Option<u64>,
-    /// The availability in its registry: `yes`, `gone` or `unknown`.
+    /// Whether the registry still has the image: `yes`, `gone` or `unknown`.
     pub available: String,
-    /// The host names of the nodes that are known to have run it.
+    /// The host names of the nodes that are known to have run the image.
     pub nodes: Vec<String>,
     /// The source of this entry: `change`, `external`, `previous-spec`, `task`, `spec` or `registry`.
     pub source: String,
-    /// The id of the change that is the source.
+    /// The id of the change that this entry comes from, if any.
     pub change: Option<ChangeId>,
-    /// The time of its build, if that was read.
+    /// The image's build time, if it was looked up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub built: Option<Time>,
-    /// The first digits of the commit that its labels name, if its tag names none.
+    /// The abbreviated commit id from the image's labels. Absent if the tag already contains a commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<String>,
 }
 
-/// A change in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryChange {
     /// The change's id, a `UUIDv7`.
@@ -362,72 +366,74 @@ pub struct HistoryChange {
     pub group: String,
     /// The change's number within its group.
     pub seq: u64,
-    /// The time of the claim, by the leader's clock; for a change in the local log only, by that machine's clock.
+    /// When the change was claimed in the journal, by the leader's clock. A change that is only in the local log uses
+    /// that machine's clock.
     pub at: Option<Time>,
-    /// The operator who started it: user, sudo, SSH origin and host; empty for a change in the local log only.
+    /// Who started the change: user, sudo, SSH origin and host. Empty for a change that is only in the local log.
     pub operator: String,
-    /// The reason that the operator gave.
+    /// The reason that the operator gave for the change.
     pub reason: Option<String>,
-    /// The kind of its plan: `pin`, `rollback` or `redeploy`; `null` if the record does not exist any more.
+    /// The kind of the change's plan: `pin`, `rollback` or `redeploy`. `null` if the change's record no longer exists.
     pub kind: Option<String>,
-    /// The state of the change: `running`, `detached`, `done`, `failed`, `rolled-back`, `partial`, `abandoned`; `newer` if a newer
-    /// pinnace made it; `local-only` if the local log does not know its end.
+    /// The state of the change: `running`, `detached`, `done`, `failed`, `rolled-back`, `partial` or `abandoned`. The
+    /// value is `newer` if a newer pinnace made the change, and `local-only` if the local log does not know how the
+    /// change ended.
     pub outcome: String,
-    /// Why nobody is known to carry out a change that is `running` or `detached`: `none` if it has no owner, `unresponsive` if
-    /// its owner shows no sign of life. `null` for all others.
+    /// Set if no process is known to be carrying out a `running` or `detached` change: `none` if the change has no
+    /// owner, or `unresponsive` if the owner shows no sign of life.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// The units; empty if the record does not exist any more.
+    /// The steps of the change. Empty if the change's record no longer exists.
     pub units: Vec<HistoryUnit>,
-    /// The newest orders to the change, the oldest first.
+    /// The most recent orders that operators gave to the change, such as `stop`, in chronological order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub orders: Vec<HistoryCommand>,
 }
 
-/// A unit in [`HistoryChange`].
+/// One step of a [`HistoryChange`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryUnit {
-    /// The service's name, with the stack's prefix where it has one.
+    /// The service's full name, including any stack prefix.
     pub service: String,
-    /// The member of the group that the service belongs to.
+    /// The name of the group member that the service belongs to.
     pub member: String,
     /// The action that was planned: `none`, `rollback`, `update` or `blocked`.
     pub action: String,
     /// The image before the change.
     pub from: SpecImage,
-    /// The image that the change was to bring.
+    /// The image that the change was meant to deploy.
     pub to: SpecImage,
-    /// The versions behind the two images, if they have the same moving tag.
+    /// The versions behind `from` and `to`, if both images have the same moving tag.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versions: Option<crate::plan::TagVersions>,
-    /// The value before the change, if it was not about an image: `3 replicas`, `active`.
+    /// The value before the change, for a step that does not change an image: `3 replicas`, `active`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_before: Option<String>,
-    /// The value that the change was to bring, if it was not about an image.
+    /// The value that the change was meant to set, for a step that does not change an image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_after: Option<String>,
-    /// The parts besides the image that a rollback was to restore, in words: `environment DB_URL`.
+    /// The parts of the spec, other than the image, that a rollback was meant to restore: `environment DB_URL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<String>,
-    /// What a deploy or a hotfix was to change, in words: `environment DB_URL changed`.
+    /// Descriptions of what a deploy or hotfix was meant to change: `environment DB_URL changed`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<String>,
-    /// The state of the unit: `untouched`, `updating`, `done`, `rolling-back`, `rolled-back`, `failed` or `superseded`.
+    /// The state of the step: `untouched`, `updating`, `done`, `rolling-back`, `rolled-back`, `failed` or `superseded`.
     pub outcome: String,
 }
 
 // Records of images that other tools deployed: the output of `pinnace record --json`, and a part of `pinnace history --json`.
 
-/// A service with the image that it was observed to run without trouble.
+/// A record that a service ran an image without problems after another tool deployed the image.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalDeployEntry {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The service's name, with the stack's prefix where it has one.
+    /// The service's full name, including any stack prefix.
     pub service: String,
-    /// The member of the group that the service belongs to.
+    /// The name of the group member that the service belongs to.
     pub member: String,
-    /// The host names that it ran on, joined by commas.
+    /// The host names of the nodes that ran the image, separated by commas.
     pub node: String,
     /// The image reference in the service's spec.
     pub image: String,
@@ -435,19 +441,19 @@ pub struct ExternalDeployEntry {
     pub digest: Option<Digest>,
     /// The time of the observation, by the clock of the machine that recorded it.
     pub at: Option<Time>,
-    /// The operator who recorded it.
+    /// The operator who recorded the deploy.
     pub by: String,
 }
 
 /// The output of `pinnace record --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalDeployReport {
-    /// The services that were recorded now, because their image was not known yet.
+    /// The services that this command recorded, because their images had not been recorded before.
     pub recorded: Vec<ExternalDeployEntry>,
-    /// The names of services whose image is not known, but which have not run without trouble for long enough, or
-    /// did not pass their probe.
+    /// The services that have a new image but were not recorded, because they have not been healthy for long enough or
+    /// failed their probe.
     pub unstable: Vec<String>,
-    /// The releases that were stored now; absent unless the swarm keeps releases.
+    /// The releases that this command stored. Absent unless releases are enabled for the swarm.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub releases: Option<Vec<KeptRelease>>,
 }
@@ -455,89 +461,85 @@ pub struct ExternalDeployReport {
 /// The output of `pinnace journal check --json` and `pinnace journal repair --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalFaultReport {
-    /// The faulty entries, by the names of their configs; empty if the journal is sound.
+    /// The faulty journal entries, ordered by config name. Empty if the journal has no faults.
     pub faults: Vec<JournalFaultEntry>,
 }
 
-/// A faulty entry in [`JournalFaultReport`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalFaultEntry {
-    /// The name of the Docker config.
+    /// The name of the Docker config that holds the faulty journal entry.
     pub config: String,
-    /// The fault.
     pub problem: String,
-    /// The harm that it does.
+    /// The consequence of leaving the fault unrepaired.
     pub harm: String,
     /// The repair: `remove`, `restore` (the record is written again from the local log) or `keep`.
     pub repair: String,
-    /// The advice, if the entry is kept.
+    /// Advice for the operator if the repair keeps the faulty entry.
     pub hint: Option<String>,
-    /// Set once the repair was carried out.
     pub is_repaired: bool,
 }
 
-/// A line of `pinnace logs --json`; each is an object on a line of its own.
+/// One log line in the output of `pinnace logs --json`, which prints one JSON object per line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLineOutput {
-    /// The time of the line; `null` if it has none.
+    /// The log line's timestamp. `null` if the line has no timestamp.
     pub at: Option<Time>,
-    /// The name of the service.
     pub service: String,
     /// The slot of the task; `null` for a global service.
     pub slot: Option<u64>,
     /// The host name of the task's node; `null` if it is not known.
     pub node: Option<String>,
-    /// The id of the task.
     pub task: Option<String>,
     /// The stream: `stdout` or `stderr`.
     pub stream: String,
-    /// The text, without escape sequences.
+    /// The log message, with escape sequences removed.
     pub text: String,
-    /// Set if later lines of other tasks were printed before; absent otherwise.
+    /// True if the line is out of order, because later lines from other tasks were already printed. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub late: bool,
 }
 
-/// The output of a reading command with `--json` and several clusters.
+/// The `--json` output of a read-only command that was run against several clusters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeveralClustersOutput {
-    /// The answers, in the order in which the clusters were named.
+    /// The result for each cluster, in the order in which the clusters were named.
     pub clusters: Vec<ClusterOutput>,
 }
 
-/// A line of JSON about one of several clusters: the line of a single one, with its name.
+/// One line of streamed JSON output when several clusters are queried. Adds the cluster's name to the line that a
+/// single cluster would produce.
 #[derive(Clone, Debug, Serialize)]
 pub struct ClusterLine<'a, T> {
-    /// The name of the cluster.
     pub cluster: &'a str,
     /// The line that the command prints for this cluster alone.
     #[serde(flatten)]
     pub line: &'a T,
 }
 
-/// The answer of one cluster in [`SeveralClustersOutput`].
+/// One cluster's result in [`SeveralClustersOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterOutput {
-    /// The name of the cluster.
     pub cluster: String,
-    /// The exit code that the command has for this cluster alone; 4: it cannot be reached or used.
+    /// The exit code that the command would have for this cluster alone. 4 means that the cluster cannot be reached or
+    /// used.
     pub exit_code: u8,
-    /// The document that the command prints for this cluster alone; `null` without an answer.
+    /// The JSON that the command would print for this cluster alone. `null` if the cluster gave no result.
     pub output: Option<serde_json::Value>,
-    /// The reason why there is no answer.
+    /// The reason why the cluster gave no result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// What to do about it.
+    /// Advice on how to resolve `error`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
 }
 
-/// An event that no change explains, in [`HistoryOutput`].
+/// An event that no pinnace change accounts for, in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryExternalEvent {
-    /// The time of the event, by the leader's clock; or when it was first seen.
+    /// When the event happened, by the leader's clock, or else when the event was first seen.
     pub at: Time,
-    /// Set if the engine does not say when: `at` is then a later time, such as that at which this machine first saw it.
+    /// True if the Docker Engine did not report when the event happened. `at` is then a later time, such as when this
+    /// machine first saw the event.
     pub is_seen_time: bool,
     /// The event: `deployed`, `rolled-back` (by the engine), a service that was `created`, `scaled`, `restarted`, `edited` or
     /// `removed`, or a node that is `drained`, `paused`, `down` or `active`.
@@ -548,14 +550,14 @@ pub struct HistoryExternalEvent {
     pub service: Option<String>,
     /// The node's host name; `null` for a service.
     pub node: Option<String>,
-    /// The image before; `null` if it is not known.
+    /// The service's image before the event. `null` if unknown.
     pub from: Option<String>,
-    /// The image after; `null` for a node.
+    /// The service's image after the event. `null` for an event about a node.
     pub to: Option<String>,
-    /// What was edited beside the image, without values that may be secret.
+    /// The edits to the spec other than the image, without any values that may be secret.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub edits: Vec<SpecDifference>,
-    /// The author, as far as it is known; empty if it is not.
+    /// Who caused the event. Empty if unknown.
     pub by: String,
 }
 
@@ -586,27 +588,29 @@ impl From<&ExternalEvent> for HistoryExternalEvent {
 /// A line of `pinnace events --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEvent {
-    /// The time, by the leader's clock; for what was seen by this machine, when it was first seen. `null` if not known.
+    /// When the event happened, by the leader's clock. For an event that this machine observed, when the event was
+    /// first seen. `null` if unknown.
     pub at: Option<Time>,
-    /// Set if it may have happened before `at`.
+    /// True if the event may have happened before `at`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_least: bool,
-    /// The end of a time at which nobody watched; `null` for all else.
+    /// For an `unwatched` event, the end of the period in which nobody was watching. Otherwise `null`.
     pub until: Option<Time>,
-    /// The outcome of a change, `deployed`, `rolled-back`, `created`, `scaled`, `restarted`, `edited`, `removed`, the state of a
-    /// service or node, `unreachable` or `reachable`;
-    /// `unwatched` for a time at which nobody watched from this machine.
+    /// The kind of event: the outcome of a change, `deployed`, `rolled-back`, `created`, `scaled`, `restarted`,
+    /// `edited`, `removed`, the state of a service or node, `unreachable` or `reachable`. `unwatched` marks a period in
+    /// which this machine was not watching.
     pub event: String,
-    /// The group, the node's host name, or the registry's host; empty for `unwatched`.
+    /// What the event is about: a group, a node's host name or a registry's host. Empty for `unwatched`.
     pub subject: String,
     /// What happened, in one line.
     pub summary: String,
-    /// As in [`HistoryChange`]: why nobody is known to carry out an open change.
+    /// Set if no process is known to be carrying out an unfinished change: `none` or `unresponsive`, as in
+    /// [`HistoryChange`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
-    /// The author, as far as it is known; empty if it is not, or if there is none.
+    /// Who caused the event. Empty if unknown, or if nobody did.
     pub by: String,
-    /// The id of the change; `null` if it was none of pinnace.
+    /// The id of the change. `null` if the event is not a pinnace change.
     pub change: Option<ChangeId>,
 }
 
@@ -633,7 +637,7 @@ pub struct HistoryCommand {
     pub at: Time,
     /// The order: `continue`, `stop`, `roll back`, `keep as is`, `detach` or `take over`.
     pub order: String,
-    /// The operator who gave it.
+    /// The operator who gave the order.
     pub by: String,
 }
 
@@ -643,10 +647,9 @@ impl From<OperatorCommandEntry> for HistoryCommand {
     }
 }
 
-/// A port that a service publishes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusPort {
-    /// Also if Docker chose it; `null` if each node chooses its own.
+    /// The published port, whether the user or Docker chose the number. `null` if each node chooses its own port.
     pub published: Option<u16>,
     pub target: u16,
     pub protocol: String,

@@ -1,6 +1,6 @@
-//! Glob patterns for paths, where `*` stops at a `/`, and for texts, where it does not.
+//! Glob patterns for paths and for other text. In a path `*` stops at a `/`, and in other text `*` matches a `/` too.
 //!
-//! `fast-glob` matches them: it needs no engine of regular expressions, and can say what is wrong with a pattern.
+//! Matching uses the `fast-glob` crate, which needs no regex engine and can explain what is wrong with a pattern.
 
 use fast_glob::{ErrorKind, glob_match, validate};
 

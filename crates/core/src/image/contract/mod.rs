@@ -40,44 +40,43 @@ use crate::text::problem::Problem;
 const BUILT_IN: [(&str, &str); 2] =
     [("cnpg-extension", include_str!("cnpg-extension.toml")), ("service", include_str!("service.toml"))];
 
-/// A contract: the rules that an image must satisfy.
+/// A set of rules that an image must satisfy, read from a TOML file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contract {
     /// The contract's name: its file name without `.toml`.
     pub name: String,
-    /// A description for people; may be empty.
+    /// Free text that explains the contract's purpose. May be empty.
     pub description: String,
-    /// Patterns of which the tag must match one; empty: any tag.
+    /// The image's tag must match one of these patterns. An empty list allows any tag.
     pub tags: Vec<Glob>,
-    /// True if a tag that does not move, or a digest, is required.
+    /// True if the image reference must have a digest, or a tag that is not expected to move.
     pub immutable: bool,
     pub labels: BTreeMap<String, MetadataRule>,
     pub annotations: BTreeMap<String, MetadataRule>,
-    /// Platforms that the image must support; all of them are required.
+    /// The image must be built for every platform in this list.
     pub platforms: Vec<Platform>,
-    /// The upper limit for the layers of one platform, in bytes, compressed as the registry serves them;
-    /// `None`: no limit.
+    /// The maximum compressed size of one platform's layers, in bytes. `None` means no limit.
     pub most: Option<u64>,
     pub command: CommandRule,
-    /// The rule about the user that the image runs as; `None`: any user.
+    /// The rule for the user that the image runs as. `None` allows any user.
     pub user: Option<UserRule>,
-    /// Patterns of which the name of the base image must match one; empty: any base.
+    /// The name of the base image must match one of these patterns. An empty list allows any base image.
     pub bases: Vec<Glob>,
-    /// The rules about files, for which the layers must be read.
+    /// Checking these rules requires downloading the image's layers.
     pub files: FileRules,
 }
 
-/// The rule for one label or annotation.
+/// What a contract requires of one label or annotation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MetadataRule {
-    /// A required key; its value must not be blank.
+    /// The label or annotation must exist, with a value that is not blank.
     Present,
-    /// A forbidden key; a blank value counts as absent.
+    /// The label or annotation must not exist. A blank value counts as absent.
     Absent,
     Matches(Glob),
 }
 
-/// The rule about an image's entry point and command.
+/// Whether a contract requires or forbids an `ENTRYPOINT` or `CMD` in the image.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CommandRule {
     #[default]
@@ -86,42 +85,42 @@ pub enum CommandRule {
     None,
 }
 
-/// The rule about the user that an image runs as.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UserRule {
     NotRoot,
-    /// A user that matches the pattern; an empty user counts as `root`.
+    /// The image's user must match the pattern. An image without a user counts as `root`.
     Matches(Glob),
 }
 
-/// The rules about an image's files; folders do not count.
+/// Which files an image must or must not contain. Directories are ignored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FileRules {
     /// Patterns that must each match at least one file.
     pub required: Vec<Glob>,
     /// Patterns that must not match any file.
     pub forbidden: Vec<Glob>,
-    /// Patterns of which every file must match one; empty: any file.
+    /// Every file in the image must match one of these patterns. An empty list allows any file.
     pub only: Vec<Glob>,
 }
 
 impl Contract {
-    /// Returns whether the contract has rules about files, for which the layers must be read.
+    /// True if the contract has rules about files, so the caller must read the image's layers before the check.
     pub fn wants_files(&self) -> bool {
         let files = &self.files;
         !(files.required.is_empty() && files.forbidden.is_empty() && files.only.is_empty())
     }
 }
 
-/// All available contracts: the built-in ones, and the user's, which take precedence.
+/// The built-in contracts and the user's own. A user's contract replaces a built-in contract of the same name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Contracts {
     own: BTreeMap<String, Result<Contract, Vec<ContractError>>>,
 }
 
 impl Contracts {
-    /// Adds a user's contract; `name` is its file name without `.toml`. Returns the mistakes in `text`. A
-    /// contract with mistakes cannot be used: getting it by name fails.
+    /// Adds a user's contract and returns the mistakes in `text`. `name` is the file name without `.toml`.
+    ///
+    /// A contract with mistakes is still added, but `get` fails for that name.
     pub fn add(&mut self, name: &str, text: &str) -> Vec<ContractError> {
         let contract = read(name, text);
         let mistakes = contract.as_ref().err().cloned().unwrap_or_default();
@@ -144,7 +143,7 @@ impl Contracts {
         })
     }
 
-    /// Returns the names of all contracts, sorted.
+    /// Returns the sorted names of the built-in contracts and the user's contracts.
     pub fn names(&self) -> Vec<String> {
         let mut names: Vec<String> = BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).collect();
         names.extend(self.own.keys().cloned());

@@ -1,4 +1,6 @@
-//! The parser for contract files. It rejects a contract with any mistake: an ignored rule would count as kept.
+//! Parses contract files.
+//!
+//! Any mistake rejects the whole contract, because images would seem to satisfy a rule that was ignored.
 
 use toml::de::{DeTable, DeValue};
 
@@ -12,7 +14,6 @@ use crate::text::{clean, size};
 const KEYS: &str = "use `description`, `tag`, `immutable`, `platforms`, `size`, `command`, `user`, `base`, `[labels]`, `[annotations]` or `[files]`";
 const FILE_KEYS: &str = "use `required`, `forbidden` or `only` in `[files]`";
 
-/// A mistake in a contract file, with its position.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 #[display("line {line}, column {column}: {message}")]
 pub struct ContractError {
@@ -21,7 +22,7 @@ pub struct ContractError {
     /// The column in characters, counted from 1.
     pub column: usize,
     pub message: String,
-    /// The way to correct it; may be empty.
+    /// Advice on how to correct the mistake. May be empty.
     pub hint: String,
 }
 
@@ -43,7 +44,7 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
             mistakes.push(mistake);
         }
     }
-    // A description alone says that it has no rules on purpose.
+    // A contract with only a description is accepted: the author left out the rules on purpose.
     if mistakes.is_empty() && contract == empty {
         let hint = "add a rule, such as `immutable = true`";
         mistakes.push(mistake_at(&source, 0, "the contract has no rules, so every image would pass", hint));
@@ -96,7 +97,7 @@ fn mistake(entry: &TomlEntry<'_>, message: &str, hint: &str) -> ContractError {
     mistake_at(entry.text, entry.span.start, message, hint)
 }
 
-/// `problem` continues a sentence that begins with the key.
+/// Builds the error for an invalid value. The message is the key followed by `problem`, such as "must be a section".
 fn bad(entry: &TomlEntry<'_>, problem: &str, hint: &str) -> ContractError {
     mistake(entry, &format!("`{}` {problem}", entry.key), hint)
 }

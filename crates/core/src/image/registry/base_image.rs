@@ -1,7 +1,8 @@
-//! The comparison of an image with the current build of its base image.
+//! Checks whether an image was built on the current build of its base image.
 //!
-//! Builders write the annotations `org.opencontainers.image.base.name` and `.base.digest` (OCI image-spec,
-//! annotations). If only the name is known, layers decide: an image begins with the layers of its base.
+//! Builders record the base image in the annotations `org.opencontainers.image.base.name` and `.base.digest` (OCI
+//! image-spec, annotations). If only the name is known, the layers are compared, because an image starts with the
+//! layers of its base image.
 
 use std::collections::BTreeSet;
 
@@ -10,38 +11,38 @@ use crate::image::registry::{Fact, FactQuery, Facts, ImageInfo, ImageLayer, Reso
 use crate::reference::{Digest, ImageRef};
 use crate::time::Time;
 
-/// The annotation that holds the digest of the base at build time: of its index, or of its manifest for
-/// this platform.
+/// The annotation that records the base image's digest at build time. The digest is that of the index, or of the
+/// manifest for the image's platform.
 pub(crate) const BASE_DIGEST: &str = "org.opencontainers.image.base.digest";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BaseStatus {
-    /// A base that cannot be compared.
+    /// The image cannot be compared with its base image.
     Unknown { why: String },
-    /// A base whose current build the image uses.
+    /// The image is built on the current build of its base image.
     UpToDate {
-        /// The base's reference, without a digest.
+        /// The base image's reference, without a digest.
         name: String,
-        /// The digest that the reference names now.
+        /// The digest that the base image's tag currently points to.
         digest: Digest,
     },
-    /// A base whose current build is not the one that the image uses.
+    /// The image is not built on the current build of its base image.
     Outdated {
-        /// The base's reference, without a digest.
+        /// The base image's reference, without a digest.
         name: String,
-        /// The build time of the base's current image, if known.
+        /// When the current base image was built, if known.
         since: Option<Time>,
-        /// The digest that the reference names now.
+        /// The digest that the base image's tag currently points to.
         now: Digest,
     },
-    /// A comparison that waits for queries.
+    /// The comparison needs the answer to another query.
     Pending,
 }
 
-/// Compares an image with its base image. Returns the state, and the queries that must be answered first.
+/// Compares an image with its base image. Returns the status, and any queries that must be answered first.
 ///
-/// The base is the one that the image names, or else `base_name`. Different layers do not show whether the
-/// base was rebuilt, or was never the base of this image: both give [`BaseStatus::Outdated`].
+/// `base_name` is used if the image does not record a base image. Different layers can mean that the base image was
+/// rebuilt, or that it never was the base of this image. Both cases give [`BaseStatus::Outdated`].
 pub(crate) fn base_verdict(
     about: &ImageInfo,
     base_name: Option<&str>,
@@ -58,8 +59,8 @@ fn built_on(about: &ImageInfo, base: &ImageRef) -> Option<Digest> {
     about.note(BASE_DIGEST).and_then(|text| Digest::parse(text.trim())).or_else(|| base.digest.clone())
 }
 
-/// Returns whether an image names this base: any tag and build of it, unless the base has a tag or a digest. Without a name of
-/// its own, the image counts as built on `configured`.
+/// True if the image records `base` as its base image. The tag and digest are compared only if `base` has them. An
+/// image that records no base image is assumed to be built on `configured`.
 pub(crate) fn names_base(about: &ImageInfo, configured: Option<&str>, base: &ImageRef) -> bool {
     let Some(named) = named_base(about).or(configured).and_then(|name| ImageRef::parse(name).ok()) else {
         return false;
@@ -69,10 +70,11 @@ pub(crate) fn names_base(about: &ImageInfo, configured: Option<&str>, base: &Ima
         && base.digest.as_ref().is_none_or(|digest| built_on(about, &named).as_ref() == Some(digest))
 }
 
-/// Returns whether an image begins with the layers of the build that a base's reference names now.
+/// True if the image starts with the layers of the build that `base` currently points to.
 ///
 /// # Errors
-/// The reason why that is not known, or the query that must be answered first.
+///
+/// The reason why the layers cannot be compared, or the query that must be answered first.
 pub(crate) fn is_layered_on(about: &ImageInfo, base: &ImageRef, facts: &Facts) -> Result<bool, Undecided> {
     let digest = match &base.digest {
         Some(digest) => digest.clone(),
@@ -81,12 +83,12 @@ pub(crate) fn is_layered_on(about: &ImageInfo, base: &ImageRef, facts: &Facts) -
     Ok(begins_with(&about.layers, &layers_of(base, &digest, about, facts)?.layers))
 }
 
-/// The reason why a comparison has no result yet: a message, or a missing query.
+/// Why a comparison with a base image has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Undecided {
-    /// Why it never has one.
+    /// The comparison is impossible. Holds the reason.
     Why(String),
-    /// The query to answer first.
+    /// The comparison needs the answer to this query first.
     Want(FactQuery),
 }
 
@@ -103,13 +105,13 @@ fn stands(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<B
     }
     let name = base.without_digest().to_owned();
     let now: &ResolvedImage = learned(facts.image(&name), &base, || FactQuery::Image(name.clone()))?;
-    // A base named by the caller does not show which of its builds the image uses.
+    // If the caller supplied the base image's name, the build of the base image that was used is unknown.
     let then = named_base(about).and_then(|_| built_on(about, &base));
     let up_to_date = || BaseStatus::UpToDate { name: name.clone(), digest: now.digest.clone() };
     if then.as_ref().is_some_and(|then| *then == now.digest || now.children.contains(then)) {
         return Ok(up_to_date());
     }
-    // An index can change while its image for this platform stays the same, so layers decide if they are known.
+    // An index can change while its image for this platform stays the same, so compare the layers if they are known.
     match (layers_of(&base, &now.digest, about, facts), &then) {
         (Ok(found), _) if begins_with(&about.layers, &found.layers) => Ok(up_to_date()),
         (Ok(found), _) => Ok(BaseStatus::Outdated { name, since: found.created(), now: now.digest.clone() }),
@@ -118,7 +120,7 @@ fn stands(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<B
     }
 }
 
-/// Returns the description of the base's current image, for the platform of the image.
+/// Returns the metadata of the base image at digest `now`, for the same platform as the image `about`.
 fn layers_of<'a>(
     base: &ImageRef,
     now: &Digest,
@@ -154,7 +156,7 @@ fn learned<'a, T>(fact: &'a Fact<T>, base: &ImageRef, want: impl FnOnce() -> Fac
     }
 }
 
-/// Returns whether an image's layers begin with those of a base; `false` for a base without layers.
+/// True if `layers` starts with all layers of `base`. False if `base` has no layers.
 fn begins_with(layers: &[ImageLayer], base: &[ImageLayer]) -> bool {
     let same = |(ours, theirs): (&ImageLayer, &ImageLayer)| match (&ours.diff_id, &theirs.diff_id) {
         // The same content can be compressed in different ways, so unpacked digests are compared if known.
@@ -179,7 +181,7 @@ mod tests {
 
     fn about(layers: &[u8], architecture: &str) -> ImageInfo {
         let layer = |nth: &u8| ImageLayer {
-            // Compressed again each time: only the unpacked digest stays the same.
+            // Simulates recompression: only the unpacked digest stays the same.
             digest: digest(nth.wrapping_add(100)),
             media_type: String::new(),
             size: 1,
@@ -196,7 +198,8 @@ mod tests {
         about
     }
 
-    /// Returns facts in which `debian:12` names an index with these children and these images are known.
+    /// Returns facts in which `debian:12` points to the index `now`, which lists `children`, and the images in `abouts`
+    /// are known.
     fn facts(now: u8, children: &[u8], abouts: &[(u8, ImageInfo)]) -> Facts {
         let mut facts = Facts::default();
         let known = ResolvedImage {

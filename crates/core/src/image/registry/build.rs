@@ -1,4 +1,6 @@
-//! What an image states about its origin: when it was built, and from which commit.
+//! What an image records about its origin: when the image was built, and from which commit.
+//!
+//! A [`Build`] is used to order tags that are not versions, such as commit tags.
 
 use super::ImageInfo;
 use crate::reference::commit::{DIGITS, agree, commit_in, is_id};
@@ -8,55 +10,60 @@ use crate::time::Time;
 pub(super) const CREATED: &str = "org.opencontainers.image.created";
 const REVISION: &str = "org.opencontainers.image.revision";
 const SOURCE: &str = "org.opencontainers.image.source";
-/// The beginning of 2013, when Docker was released. An earlier time is the fixed one of a reproducible build.
+/// The start of 2013, the year Docker was released. Any earlier build time is the fixed timestamp of a reproducible
+/// build.
 pub const FIRST_TIME: Time = Time(1_356_998_400_000);
 
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Build {
-    /// Of an image that no registry has, its id.
+    /// The image's digest, or the image ID if the image is in no registry.
     pub digest: Digest,
     pub time: Option<Time>,
-    /// From its labels, which may be those of its base image.
+    /// The commit in the image's labels. The labels may have been inherited from the base image.
     commit: Option<String>,
     source: Option<String>,
     pub platforms: Option<Vec<Platform>>,
-    /// The manifest of each platform. They stay if only an attestation, or the image of another platform, is built again.
+    /// The manifest digest of each platform. A platform's digest stays the same if only an attestation or another
+    /// platform is rebuilt.
     manifests: Vec<(Platform, Digest)>,
-    /// Set if it says which image it is built on.
+    /// True if the image records its base image.
     pub(crate) names_base: bool,
 }
 
-/// An image that the connected engine has.
+/// An image in the image store of the connected Docker Engine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LocalImage {
     pub origin: LocalOrigin,
     pub build: Build,
-    /// Digests of its layers and configuration, which stay if a rebuild changes only the id.
+    /// The digests of the image's layers and configuration. These stay the same if a rebuild changes only the image ID.
     pub contents: Vec<Digest>,
-    /// How its containers are run; `None` if the engine does not say.
+    /// The image's settings for running containers. `None` if the Docker Engine does not report them.
     pub config: Option<Box<super::ImageConfig>>,
 }
 
-/// The image of a task's container; empty if the connected engine does not have that container.
+/// The image that a task's container runs. All fields are empty if the container is not on the connected Docker Engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunningBuild {
     pub id: Option<Digest>,
-    /// Each `repository@digest` that it has.
+    /// All names of the image in the form `repository@digest`.
     pub names: Vec<String>,
-    /// As those of a [`LocalImage`].
+    /// The digests of the image's layers and configuration, as in [`LocalImage::contents`].
     pub contents: Vec<Digest>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LocalOrigin {
     Built,
-    /// containerd's store does not always say, before Docker 29.2.
+    /// Before Docker 29.2, the containerd image store does not always report whether an image was built or pulled.
     Unknown,
     Registry,
 }
 
 impl Build {
-    /// The later of the two times counts: a label may come from the base image, and the other from a cached layer.
+    /// Creates a build from an image's creation time and labels.
+    ///
+    /// The build time is the later of `created` and the time in the labels. A label may be inherited from the base
+    /// image, and `created` may come from a cached layer.
     pub fn new<'a>(digest: Digest, created: Option<Time>, label: impl Fn(&str) -> Option<&'a str>) -> Self {
         Self {
             digest,
@@ -84,19 +91,20 @@ impl Build {
         }
     }
 
-    /// Returns whether a node of this platform would run the same image from both.
+    /// True if both builds have the same manifests for `platform`, so a node of that platform would run the same image.
     pub(crate) fn is_same_for(&self, other: &Self, platform: &Platform) -> bool {
         let is_for_it = |(own, _): &&(Platform, Digest)| own == platform;
         self.manifests.iter().any(|own| is_for_it(&own))
             && self.manifests.iter().filter(is_for_it).eq(other.manifests.iter().filter(is_for_it))
     }
 
-    /// Returns its commit in short form, unless the tag shows one.
+    /// Returns the short commit id to show next to `tag`. `None` if the commit is unknown, or the tag already contains
+    /// a commit.
     pub fn commit_beside(&self, tag: &str) -> Option<&str> {
         self.commit.as_deref().filter(|_| commit_in(tag).is_none()).map(|commit| &commit[..DIGITS])
     }
 
-    /// Returns whether its labels name the commit with these digits.
+    /// True if the commit in the image's labels matches the commit id `digits`, which may be abbreviated.
     pub(crate) fn is_of_commit(&self, digits: &str) -> bool {
         self.commit.as_deref().is_some_and(|commit| agree(digits, commit))
     }
@@ -105,13 +113,15 @@ impl Build {
         self.origin("").is_some_and(|(source, _)| comparison_page(source).is_some())
     }
 
-    /// Returns its source and its commit. Labels that contradict the tag are those of a base image.
+    /// Returns the build's source repository and commit. `None` if the labels contradict the commit in `tag`, because
+    /// such labels come from a base image.
     fn origin(&self, tag: &str) -> Option<(&str, &str)> {
         let commit = self.commit.as_deref().filter(|commit| commit_in(tag).is_none_or(|own| agree(own, commit)))?;
         Some((self.source.as_deref()?, commit))
     }
 
-    /// Returns the address of the page with the commits between two builds, each given with its tag.
+    /// Returns the URL of the GitHub or GitLab page that lists the commits between two builds. Each build is passed
+    /// with its tag.
     pub(crate) fn comparison(older: (&Self, &str), newer: (&Self, &str)) -> Option<String> {
         let ((source, from), (other, to)) = (older.0.origin(older.1)?, newer.0.origin(newer.1)?);
         let page =
@@ -133,7 +143,8 @@ pub(super) fn forget_shared_commits(mut builds: Vec<&mut Build>) {
     }
 }
 
-/// Reads the address of a repository as git takes it. A login in it is dropped.
+/// Converts a git remote URL to the base URL of the repository's comparison page, dropping any credentials. `None`
+/// unless the host is GitHub or GitLab.
 fn comparison_page(source: &str) -> Option<String> {
     let (scheme, rest) = source.trim().split_once("://").unwrap_or(("ssh", source.trim()));
     let rest = rest.split(['?', '#']).next()?;

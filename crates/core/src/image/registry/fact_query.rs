@@ -1,6 +1,6 @@
-//! Queries: facts that must be learned before a plan or a check is complete.
+//! Queries: requests for the facts that a plan or a check still needs, and the rules for when their answers expire.
 //!
-//! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
+//! The state of each query is a [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, pending, known or failed.
 
 use crate::reference::tag::constancy;
 use crate::swarm::secret_reference::SecretKind;
@@ -8,75 +8,76 @@ use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
 use crate::timeline::activity::{ChartQuery, LogQuery};
 
-/// A query that must be answered before a plan or a check is complete.
+/// A request for information that a plan or a check still needs. The caller looks up the answer and tries again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FactQuery {
-    /// The image that a reference names.
+    /// Resolves an image reference to a digest and platforms.
     Image(String),
-    /// The digest alone that a reference names; no registry counts that as a pull.
+    /// Resolves an image reference to a digest only. No registry counts this request as a pull.
     Digest(String),
     Signature(super::signature::SignatureQuery),
-    /// The description of an image, by `repository@digest`.
+    /// Reads the manifest and configuration of the image `repository@digest`.
     ImageInfo(String),
-    /// The build of an image in a list. It is read in the background, and only where that is not counted as a pull.
+    /// Reads the build time and commit of a listed image. This query runs in the background, and only at registries
+    /// that do not count it as a pull.
     Date(String),
-    /// The packages of an image, by `repository@digest`.
+    /// Reads the package list of the image `repository@digest`.
     Packages(String),
     Tags(String),
-    /// The image that a reference names according to the engine, which pulls as the nodes do.
+    /// Resolves an image reference through the Docker Engine, which reaches the registry the same way as the nodes.
     Engine(String),
-    /// The vendor's version manifest.
+    /// Reads pgEdge's version manifest.
     Versions,
-    /// The task history of a service, by the service's id.
+    /// Reads the task history of a service.
     Tasks(ServiceId),
     Record(ChangeId),
-    /// The tickets of the journal: the state of all changes.
+    /// Reads the journal's tickets, which hold the state of all changes.
     Journal,
-    /// The external deploys that were recorded for a group.
+    /// Reads the recorded deploys that other tools made to a group.
     ExternalDeploys(GroupKey),
-    /// The releases of a group. Another epoch makes a renewal another query.
+    /// Reads the releases of a group. A new `epoch` makes a distinct query, so the releases are read again.
     Releases {
         group: GroupKey,
         epoch: u64,
     },
-    /// The name of a network, by its id.
+    /// Reads the name of the network with this id.
     Network(String),
-    /// The recent events of services that the engine remembers.
+    /// Reads the recent service events that the Docker Engine still remembers.
     EngineEvents,
-    /// What a database says about itself.
+    /// Asks Patroni or pgEdge's control plane for the state of a database.
     Database(crate::swarm::databases::DatabaseQuery),
-    /// The operator's credentials for a registry, by its host.
+    /// Checks whether the operator has credentials for this registry host.
     Login(String),
-    /// The new tasks of a held service beside its old ones.
+    /// Compares the new tasks of a service with the old tasks while the rollout is held.
     Comparison(crate::swarm::ComparisonQuery),
-    /// What tasks and nodes use of CPU, memory and disk.
+    /// Measures the CPU, memory and disk usage of tasks and nodes.
     Usage(Box<crate::swarm::usage::UsageQuery>),
-    /// The health check of a task, by the task's id.
+    /// Reads the health check results of the task with this id.
     Checkup(String),
-    /// What a task of a service left behind.
+    /// Reads the evidence that an ended task left behind, such as the end of its log.
     Postmortem {
         service: ServiceId,
         task: String,
-        /// When the one before was read, which makes a renewal another query.
+        /// When the service's logs were last read. A new time makes a distinct query, so the logs are read again.
         after: Option<Time>,
     },
-    /// What the running tasks of a service have logged.
+    /// Reads the logs of a service's running tasks.
     Logs(Box<LogQuery>),
-    /// What the tasks of a stack have logged in the time of its activity chart.
+    /// Reads the logs of a stack's tasks for the period that the activity chart covers.
     ChartLogs(Box<ChartQuery>),
-    /// The id and the digests of the image that a task runs on the connected node, by the task's id.
+    /// Reads the image ID and digests of the task with this id, if the task runs on the connected node.
     Build(String),
-    /// The image that the engine itself has under a name.
+    /// Looks up an image by name in the connected Docker Engine's image store.
     Local(String),
-    /// Whether the engine gets an image from its registry without credentials.
+    /// Checks whether the Docker Engine can get an image from its registry without credentials.
     Public(String),
-    /// The existence of a secret or a config that a spec names.
+    /// Checks whether a secret or config that a service spec refers to still exists.
     Secret {
         kind: SecretKind,
-        /// The id by which the spec names it.
+        /// The id of the secret or config, as the service spec has it.
         id: String,
-        /// The start of the rollback that brought the spec. An answer holds for that spec only: between two rollbacks, a secret
-        /// can be removed.
+        /// The start time of the rollback that restored the service spec. An answer is valid only for that rollback,
+        /// because a secret can be removed between two rollbacks.
         since: Option<Time>,
     },
 }
@@ -88,12 +89,13 @@ impl From<LogQuery> for FactQuery {
 }
 
 impl FactQuery {
-    /// Returns whether the cluster answers the query, into its world; the answers to the others are only facts.
+    /// True if the cluster answers this query and the answer goes into the `World`. Other answers are stored only in
+    /// `Facts`.
     pub fn is_for_cluster(&self) -> bool {
         matches!(self.expiry(), Expiry::WithWorld) || matches!(self, Self::Database(_))
     }
 
-    /// Returns the image or the repository that the query is about.
+    /// Returns the image reference or repository that the query is about, if there is one.
     pub(super) fn reference(&self) -> Option<&str> {
         match self {
             Self::Image(reference)
@@ -109,7 +111,7 @@ impl FactQuery {
         }
     }
 
-    /// Returns whether a registry answers it, and not in the background.
+    /// True if a registry answers this query and the query does not run in the background.
     pub(super) fn is_awaited_from_registry(&self) -> bool {
         matches!(self, Self::Image(_) | Self::Digest(_) | Self::ImageInfo(_) | Self::Packages(_) | Self::Tags(_))
     }
@@ -148,15 +150,15 @@ impl FactQuery {
     }
 }
 
-/// When the answer to a query is no longer valid.
+/// When the answer to a query has to be fetched again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Expiry {
-    /// It is about one build. Only a failure is forgotten.
+    /// The answer describes one specific build and never changes. Only a failed query is sent again.
     Never,
     AtRefresh,
     AtNextPlan,
-    /// It is read again every few seconds, and stays until then.
+    /// The query is repeated every few seconds. The previous answer stays until the next answer arrives.
     AfterPause,
-    /// The world holds the answer, and knows whether that is current.
+    /// The `World` stores the answer and tracks whether the answer is current.
     WithWorld,
 }

@@ -1,4 +1,4 @@
-//! The answers to queries.
+//! The answers to queries, in the form in which they are stored in `Facts`.
 
 use std::sync::Arc;
 
@@ -12,36 +12,39 @@ use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
 use crate::swarm::{Checkup, Comparison, ComparisonQuery};
 use crate::time::Time;
 
-/// A query about images with its new state, usually an answer.
+/// The new state of a [`FactQuery`], usually an answer. Each variant starts with the subject of its query, if there is
+/// one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FactUpdate {
-    /// The image that a reference names, according to its registry or else to the engine.
+    /// A resolved image reference. The answer comes from the registry, or else from the Docker Engine.
     Image(String, Fact<ResolvedImage>),
-    /// With the limit that the registry has reported beside it.
+    /// The digest that a reference points to, with the rate limit that the registry reported in the same response.
     Digest(String, Fact<Digest>, Option<RateLimit>),
     Date(String, Fact<Build>),
-    /// `None` if the engine does not have it.
+    /// An image in the Docker Engine's image store, by name. The value is `None` if the store has no such image.
     Local(String, Fact<Option<LocalImage>>),
     Signature(SignatureQuery, Fact<Signed>),
-    /// The description of an image, by `repository@digest`.
+    /// The manifest and configuration of the image `repository@digest`.
     ImageInfo(String, Fact<Arc<ImageInfo>>),
-    /// The packages of an image, by `repository@digest`.
+    /// The package list of the image `repository@digest`.
     Packages(String, Fact<Arc<PackageList>>),
     Tags(String, Fact<Arc<Tags>>),
-    /// The image that a reference names, according to the engine, which pulls as the nodes do.
+    /// An image reference resolved through the Docker Engine, which reaches the registry the same way as the nodes.
     Engine(String, Fact<ResolvedImage>),
     Versions(Fact<Arc<VersionManifest>>),
-    /// True if the operator has credentials for a registry, by its host.
+    /// Whether the operator has credentials for this registry host.
     Login(String, Fact<bool>),
     /// The answer to [`FactQuery::Secret`] or [`FactQuery::Public`].
     Exists(FactQuery, Fact<bool>),
-    /// The tasks of a held service, if they could be read, and when.
+    /// The comparison of a held service's new and old tasks, and the time of the reading. `None` if the tasks could not
+    /// be read.
     Comparison(ComparisonQuery, Option<Comparison>, Time),
-    /// The names of the image that a task runs: its id, and each `repository@digest`.
+    /// The image ID and `repository@digest` names of the image that a task runs, by task id.
     Build(String, Fact<super::RunningBuild>),
-    /// The health check of a task, and when it was read.
+    /// A task's id, the task's health check results, and the time at which the results were read.
     Checkup(String, Checkup, Time),
-    /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.
+    /// A database's report on its state, and the time of the report. The `World` takes every new report, while a plan
+    /// keeps using the report that the plan was made from.
     Database(DatabaseQuery, Arc<DatabaseReport>, Time),
 }
 

@@ -1,4 +1,8 @@
-//! The cache of facts: each query that was sent, with its answer. The kind of a query says when that expires.
+//! The cache of facts: a single map from each query that was sent to its answer.
+//!
+//! Start at [`Facts::ask`], which filters out the queries that need not be sent, and [`Facts::take`], which stores an
+//! answer. The kind of a query determines when the answer expires (`Expiry` in `fact_query.rs`). [`Facts`] also tracks
+//! the rate limits of registries, and carries the settings that checks of images need.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,21 +23,22 @@ use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, G
 use crate::text::Problem;
 use crate::time::Time;
 
-/// The delay before a failed query about the swarm, or a comparison, is sent again.
+/// How long to wait before repeating a failed cluster query, a task comparison or a health check query.
 const PAUSE: Duration = Duration::from_secs(10);
 
-/// The last query for a log of a service.
+/// The most recent request for a service's logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct AskedLog {
     at: Time,
     after: Option<Time>,
-    /// The number of logs, if it was the turn of the service; else 0.
+    /// The number of task logs requested if this was the service's routine turn to be read, or 0 for any other request.
     routine_logs: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Entry {
-    /// It stays while the query is sent again. The world holds the answers of the cluster.
+    /// The latest answer, which is kept while the query is sent again. Answers from the cluster are stored in the
+    /// `World` instead.
     answer: Option<FactUpdate>,
     state: QueryState,
 }
@@ -42,7 +47,7 @@ struct Entry {
 enum QueryState {
     Sent(Time),
     Answered,
-    /// It may be sent again from this time on.
+    /// The query may be sent again from this time on.
     Due(Time),
 }
 
@@ -56,19 +61,21 @@ impl Entry {
 pub struct Facts {
     entries: BTreeMap<FactQuery, Entry>,
 
-    /// Logs and usage are read in turns, and each turn is another query. Only the last one is kept.
+    /// The most recent log request of each service. Logs, like usage, are read in rounds, and each round is a distinct
+    /// query, so only the latest request is kept.
     postmortems: BTreeMap<ServiceId, AskedLog>,
     first_turn: Option<Time>,
     usage_round: Option<u64>,
-    /// The stack whose chart was asked for last, and when.
+    /// The stack whose activity chart was requested most recently, and the time of the request.
     pub(crate) chart_asked: Option<(GroupKey, Time)>,
 
-    /// The time at which a registry that does not answer now had an image, by reference.
+    /// For each image reference whose registry has stopped responding, the time at which the registry last confirmed
+    /// the image.
     had: BTreeMap<String, Time>,
     allowances: BTreeMap<String, RateLimit>,
-    /// The registry hosts that have answered, and so have said whether they count pulls.
+    /// The registry hosts that have answered at least once, which reveals whether they limit pulls.
     heard: BTreeSet<String>,
-    /// Those that have refused a request as one too many.
+    /// The registry hosts that have rejected a request because of their rate limit.
     exhausted: BTreeSet<String>,
 
     pub(crate) trust: Arc<[TrustRule]>,
@@ -78,7 +85,8 @@ pub struct Facts {
     bases: Arc<BTreeMap<String, String>>,
 }
 
-/// Returns the `fact` in the answer to a query, given the form of that answer.
+/// Looks up a query and extracts the `Fact` from the answer with the given pattern. Evaluates to `Pending` or `Unknown`
+/// if there is no answer.
 macro_rules! fact {
     ($facts:expr, $query:expr, $answer:pat => $fact:expr) => {
         match $facts.entries.get(&$query).map(|entry| &entry.answer) {
@@ -89,24 +97,24 @@ macro_rules! fact {
     };
 }
 
-/// The answers.
+/// Reading the stored answers.
 impl Facts {
-    /// Returns the image that a reference names.
+    /// Returns the digest and platforms that `reference` resolves to.
     pub fn image(&self, reference: &str) -> &Fact<ResolvedImage> {
         fact!(self, FactQuery::Image(reference.into()), FactUpdate::Image(_, fact) => fact)
     }
 
-    /// Returns the image that a reference names according to the engine.
+    /// Returns the digest and platforms that `reference` resolves to according to the Docker Engine.
     pub fn engine(&self, reference: &str) -> &Fact<ResolvedImage> {
         fact!(self, FactQuery::Engine(reference.into()), FactUpdate::Engine(_, fact) => fact)
     }
 
-    /// Returns the digest that a reference names, if it alone was asked for.
+    /// Returns the answer to a digest-only query (a HEAD request) for `reference`.
     pub fn head(&self, reference: &str) -> &Fact<Digest> {
         fact!(self, FactQuery::Digest(reference.into()), FactUpdate::Digest(_, fact, _) => fact)
     }
 
-    /// Iterates over the tags of a repository that are known to name a digest.
+    /// Iterates over the tags of `repository` that are known, from digest-only queries, to point to `digest`.
     pub(crate) fn tags_of_digest<'a>(&'a self, repository: &str, digest: &'a Digest) -> impl Iterator<Item = &'a str> {
         let (first, beyond) = (format!("{repository}:"), format!("{repository};"));
         let tag_start = first.len();
@@ -119,17 +127,17 @@ impl Facts {
         fact!(self, FactQuery::Date(reference.into()), FactUpdate::Date(_, fact) => fact)
     }
 
-    /// Returns the image that the connected engine has under a name.
+    /// Returns the image with this name in the connected Docker Engine's image store.
     pub(crate) fn local(&self, reference: &str) -> &Fact<Option<LocalImage>> {
         fact!(self, FactQuery::Local(reference.into()), FactUpdate::Local(_, fact) => fact)
     }
 
-    /// Returns the description of an image, by `repository@digest`.
+    /// Returns an image's manifest and configuration. `reference` must have the form `repository@digest`.
     pub fn image_info(&self, reference: &str) -> &Fact<Arc<ImageInfo>> {
         fact!(self, FactQuery::ImageInfo(reference.into()), FactUpdate::ImageInfo(_, fact) => fact)
     }
 
-    /// Returns the packages of an image, by `repository@digest`.
+    /// Returns an image's package list. `reference` must have the form `repository@digest`.
     pub fn packages(&self, reference: &str) -> &Fact<Arc<PackageList>> {
         fact!(self, FactQuery::Packages(reference.into()), FactUpdate::Packages(_, fact) => fact)
     }
@@ -181,11 +189,12 @@ impl Facts {
         self.entries.get(query)?.answer.as_ref()
     }
 
-    /// Lists the tags of a repository whose builds may be known, as references. The work follows what was read.
+    /// Returns the `repository:tag` references whose builds may be known. The cost depends on the number of stored
+    /// answers, not on the number of tags in the repository.
     pub(crate) fn dated_in(&self, repository: &str) -> BTreeSet<&str> {
         let mut dated = BTreeSet::new();
         for kind in [FactQuery::Date, FactQuery::Image, FactQuery::Local] {
-            // The semicolon is the character after the colon.
+            // `;` follows `:` in ASCII, so this range covers every `repository:tag`.
             for (query, entry) in self.entries.range(kind(format!("{repository}:"))..kind(format!("{repository};"))) {
                 if entry.status() == Status::Known {
                     dated.extend(query.reference().filter(|reference| !reference.contains('@')));
@@ -195,12 +204,12 @@ impl Facts {
         dated
     }
 
-    /// Returns the references that were queried, answered or not.
+    /// Iterates over the image references for which a lookup was started, whether or not an answer has arrived.
     pub fn looked_up(&self) -> impl Iterator<Item = &str> {
         self.entries.keys().filter(|query| matches!(query, FactQuery::Image(_))).filter_map(FactQuery::reference)
     }
 
-    /// Returns the references whose registry refused the credentials, or requires some.
+    /// Iterates over the image references whose registry rejected the credentials or requires a login.
     pub fn refused(&self) -> impl Iterator<Item = &str> {
         self.entries.iter().filter_map(|(query, entry)| {
             let is_refused = matches!(entry.status(), Status::Failed(why) if why.concerns_login());
@@ -209,7 +218,7 @@ impl Facts {
         })
     }
 
-    /// Returns the registry host that is awaited for the longest time, and since when.
+    /// Returns the registry host of the oldest unanswered query, and the time at which that query was sent.
     pub fn awaited(&self) -> Option<(String, Time)> {
         let sent = self.entries.iter().filter_map(|(query, entry)| match entry.state {
             QueryState::Sent(since) if query.is_awaited_from_registry() => Some((since, query.reference()?)),
@@ -220,14 +229,15 @@ impl Facts {
     }
 }
 
-/// Asking, answering and forgetting.
+/// Tracking queries, storing answers and expiring answers.
 impl Facts {
-    /// Marks those of the queries that are neither asked nor answered as asked, and returns them.
+    /// Returns the queries in `wants` that need to be sent, and marks them as sent. Pending queries and queries with a
+    /// valid answer are left out.
     pub fn ask(&mut self, wants: &BTreeSet<FactQuery>, now: Time) -> BTreeSet<FactQuery> {
         wants.iter().filter(|want| self.mark_sent(want, now)).cloned().collect()
     }
 
-    /// Returns whether the query has to be sent.
+    /// Marks a query as sent. Returns false if the query is already pending or has a valid answer.
     fn mark_sent(&mut self, query: &FactQuery, now: Time) -> bool {
         match *query {
             FactQuery::Postmortem { ref service, after, .. } => {
@@ -252,7 +262,8 @@ impl Facts {
         true
     }
 
-    /// The logs of a service are asked for once at a time.
+    /// Marks a log request as sent. Returns false for a duplicate, so that a service has only one log request at a
+    /// time.
     fn mark_log_sent(&mut self, service: &ServiceId, asked: AskedLog) -> bool {
         if self.awaits_log(service, asked.after) {
             return false;
@@ -261,12 +272,12 @@ impl Facts {
         true
     }
 
-    /// Returns whether the logs of a service were asked for since they were last read, at that time.
+    /// True if the service's logs have been requested since they were read at `last_read`.
     pub(crate) fn awaits_log(&self, service: &ServiceId, last_read: Option<Time>) -> bool {
         self.postmortems.get(service).is_some_and(|asked| asked.after == last_read)
     }
 
-    /// Stores an answer.
+    /// Stores the answer to a query, along with any rate limit that the answer reports.
     pub fn take(&mut self, answer: FactUpdate) {
         let mut state = QueryState::Answered;
         match &answer {
@@ -287,7 +298,7 @@ impl Facts {
             }
             FactUpdate::Comparison(_, _, at) | FactUpdate::Checkup(_, _, at) => {
                 state = QueryState::Due(at.after(PAUSE));
-                // A crash loop has new tasks without end.
+                // Drop old health check results, because a crash loop creates new tasks endlessly.
                 self.entries.retain(|query, entry| match (query, entry.state) {
                     (FactQuery::Checkup(_), QueryState::Due(due)) => at.since(due) < 5 * PAUSE,
                     _ => true,
@@ -302,14 +313,15 @@ impl Facts {
         self.take(FactUpdate::Image(reference.to_owned(), fact));
     }
 
-    /// Stores that the cluster did not answer a query. It may be sent again after a pause.
+    /// Records that the cluster did not answer a query. The query may be sent again after a pause.
     pub fn fail(&mut self, query: &FactQuery, now: Time) {
         if let Some(entry) = self.entries.get_mut(query) {
             entry.state = QueryState::Due(now.after(PAUSE));
         }
     }
 
-    /// Lets a query be sent again. A known version manifest stays valid until the new one arrives.
+    /// Discards a query's answer so that the query can be sent again. A known version manifest stays in use until the
+    /// new manifest arrives.
     pub fn renew(&mut self, query: &FactQuery) {
         match self.entries.get_mut(query) {
             Some(entry) if *query == FactQuery::Versions && entry.status() == Status::Known => {
@@ -319,7 +331,8 @@ impl Facts {
         }
     }
 
-    /// Lets a query about a database be sent again if its answer has this age, and returns it.
+    /// Discards a database's report if the report is at least `age` old, so that the query can be sent again. Returns
+    /// the query.
     pub fn renew_database(&mut self, query: DatabaseQuery, age: Duration, now: Time) -> FactQuery {
         let query = FactQuery::Database(query);
         if matches!(self.answer(&query), Some(FactUpdate::Database(.., at)) if now.since(*at) >= age) {
@@ -328,7 +341,8 @@ impl Facts {
         query
     }
 
-    /// Removes the answers that a refresh reads again, and the failures. Queries in progress stay, unless the cluster answers them.
+    /// Discards failures, and all answers that a refresh should read again. Pending queries are kept, except queries to
+    /// the cluster.
     pub fn forget_tags(&mut self) {
         self.exhausted.clear();
         self.entries.retain(|query, entry| match (query.expiry(), &entry.answer) {
@@ -339,7 +353,8 @@ impl Facts {
         });
     }
 
-    /// Lets the wanted tag lists and tag digests be read again, if they failed or were read by this time.
+    /// Discards the tag lists and tag digests that failed or were read no later than `limit`, so that they are read
+    /// again. Only queries that `is_wanted` accepts are affected.
     pub fn renew_tags_from_before(&mut self, limit: Time, is_wanted: impl Fn(&FactQuery) -> bool) {
         self.entries.retain(|query, entry| {
             let is_old = match &entry.answer {
@@ -353,12 +368,14 @@ impl Facts {
         });
     }
 
-    /// Removes the answers about secrets, configs and the engine's images, which may have been removed since.
+    /// Discards the answers about secrets, configs and the Docker Engine's images, because these objects may have been
+    /// removed in the meantime.
     pub fn forget_secrets(&mut self) {
         self.entries.retain(|query, entry| entry.answer.is_none() || query.expiry() != Expiry::AtNextPlan);
     }
 
-    /// Removes the reports that plans for a group are made from; a drain may concern any database.
+    /// Discards the database reports that were read to plan a change to `group`. For the group of nodes, the reports of
+    /// all groups are discarded, because a drain can affect any database.
     pub fn forget_databases(&mut self, group: &GroupKey) {
         self.entries.retain(|_, entry| {
             let Some(FactUpdate::Database(query, ..)) = &entry.answer else { return true };
@@ -366,8 +383,8 @@ impl Facts {
         });
     }
 
-    /// Removes failed and pending queries to a registry host, because another login may change the answers.
-    /// Returns whether any were removed.
+    /// Discards the failed and pending queries to a registry host, because new credentials may change the answers.
+    /// Returns true if any query was discarded.
     pub fn forget_failed(&mut self, host: &str) -> bool {
         self.entries.remove(&FactQuery::Login(host.to_owned()));
         self.exhausted.remove(host);
@@ -378,7 +395,8 @@ impl Facts {
         self.entries.len() < before
     }
 
-    /// Removes the answers for a reference, except a known one by digest.
+    /// Discards the lookups of an image reference. A successful lookup by digest is kept, because the result cannot
+    /// change.
     pub fn forget(&mut self, reference: &str) {
         for query in [FactQuery::Image(reference.into()), FactQuery::Engine(reference.into())] {
             if query.expiry() != Expiry::Never || self.answer(&query).map(FactUpdate::status) != Some(Status::Known) {
@@ -387,8 +405,8 @@ impl Facts {
         }
     }
 
-    /// Removes what a registry host said about its images, because it does not answer now: nothing of it can be relied on
-    /// before it is asked again. [`Facts::had`] remembers when it had an image.
+    /// Discards the image lookups of a registry host that has stopped responding, because the results cannot be relied
+    /// on until the host is asked again. [`Facts::had`] still returns when each image was last confirmed.
     pub(crate) fn registry_down(&mut self, host: &str) {
         self.entries.retain(|query, entry| {
             let Some(FactUpdate::Image(reference, fact)) = &entry.answer else { return true };
@@ -408,20 +426,22 @@ fn is_about_host(query: &FactQuery, host: &str) -> bool {
     query.reference().is_some_and(|reference| ImageRef::parse(reference).is_ok_and(|image| image.host == host))
 }
 
-/// What follows from the answers and the configuration.
+/// Conclusions from the stored answers and from the configuration.
 impl Facts {
-    /// Returns the digest that a reference names, if it has one, or if its registry or the engine said it.
+    /// Returns the digest in `reference`, or else the digest that the registry or the Docker Engine resolved the
+    /// reference to.
     pub fn digest(&self, reference: &str) -> Option<Digest> {
         let said = || self.image(reference).known().or_else(|| self.engine(reference).known());
         digest_of(reference).or_else(|| Some(said()?.digest.clone()))
     }
 
-    /// Returns whether the registry answered that it does not have the image that a reference names.
+    /// True if the registry answered that the image does not exist.
     pub fn is_gone(&self, reference: &str) -> bool {
         self.image(reference).failed() == Some(&LookupError::NotFound)
     }
 
-    /// Returns the proof that one of these nodes cannot pull an image, if the facts have one.
+    /// Returns an error that proves that at least one of `nodes` cannot pull the image. `None` if the facts hold no
+    /// such proof.
     pub(crate) fn why_unpullable<'n>(
         &self,
         reference: &str,
@@ -439,7 +459,7 @@ impl Facts {
         matches!(why, LookupError::Broken(_)).then(|| why.clone())
     }
 
-    /// Returns the tag that was likely meant by one that does not exist.
+    /// Suggests the tag that the user probably meant, if the registry does not have the tag of `image`.
     pub fn meant_tag(&self, image: &ImageRef) -> Option<String> {
         let typed = image.tag.as_deref().filter(|_| image.digest.is_none() && self.is_gone(&image.text))?;
         let tags = self.tags(image.repository()).known()?;
@@ -450,27 +470,29 @@ impl Facts {
         }
     }
 
-    /// Returns whether the build of a listed tag was asked for, so that no other query about it is needed.
+    /// True if the build time of a listed tag is known or has been requested, so no other query is needed for the tag.
     pub fn is_dated(&self, reference: &str) -> bool {
         matches!(self.date(reference), Fact::Pending | Fact::Known { .. })
     }
 
-    /// Returns whether the connected engine has an image; `None` unless it has answered that.
+    /// Returns whether the connected Docker Engine has the image locally. `None` until that lookup has succeeded.
     pub fn is_here(&self, reference: &str) -> Option<bool> {
         self.local(reference).known().map(Option::is_some)
     }
 
-    /// Returns whether a registry has answered, and so has said whether it counts pulls.
+    /// True if the registry has answered at least once, which reveals whether the registry limits pulls.
     pub(crate) fn has_heard(&self, host: &str) -> bool {
         self.heard.contains(host)
     }
 
-    /// Returns whether a registry is known to count no pulls, and has not asked for a pause.
+    /// True if build times can be read freely from the registry: the registry is known not to limit pulls, and has not
+    /// rejected a request as rate-limited.
     pub fn reads_dates(&self, host: &str) -> bool {
         self.has_heard(host) && !self.allowances.contains_key(host) && !self.is_exhausted(host)
     }
 
-    /// Returns whether a query goes to such a registry.
+    /// True if the query goes to a registry that is known not to limit pulls, and that has not rejected a request as
+    /// rate-limited.
     pub fn is_free(&self, query: &FactQuery) -> bool {
         query.reference().and_then(|text| ImageRef::parse(text).ok()).is_some_and(|image| self.reads_dates(&image.host))
     }
@@ -479,12 +501,13 @@ impl Facts {
         self.exhausted.contains(host)
     }
 
-    /// Returns whether less than a quarter is left of a registry's limit. The rest is kept for the pulls of the nodes.
+    /// True if less than a quarter of the registry's rate limit remains. The last quarter is reserved for the nodes'
+    /// pulls.
     pub fn is_scarce(&self, host: &str) -> bool {
         self.is_exhausted(host) || self.allowance(host).is_some_and(|left| !left.can_spare(0))
     }
 
-    /// Notes what an answer says about the limits of its registry.
+    /// Records what an answer reveals about the rate limit of its registry.
     fn note_limit<T>(&mut self, reference: &str, fact: &Fact<T>, allowance: Option<RateLimit>) {
         let Ok(ImageRef { host, .. }) = ImageRef::parse(reference) else { return };
         self.allowances.extend(allowance.map(|allowance| (host.clone(), allowance)));
@@ -495,7 +518,7 @@ impl Facts {
         }
     }
 
-    /// Returns the compressed size of the image that a reference names, by its digest, in bytes; `None` if it is not known.
+    /// Returns the compressed size in bytes of the build of `image` that has `digest`. `None` if the size is unknown.
     pub fn image_size(&self, image: &ImageRef, digest: &Digest) -> Option<u64> {
         let of_layers = self.image_info(&image.by_digest(digest)).known().map(|about| about.size());
         let named =
@@ -508,19 +531,20 @@ impl Facts {
         self.trust.iter().any(|rule| rule.covers(image))
     }
 
-    /// Returns the query about an image's signature; `None` without a rule for it, and while its digest is not known.
+    /// Returns the query that verifies an image's signature. `None` if no trust rule covers the image, or the digest is
+    /// not known yet.
     pub fn signature_query(&self, image: &ImageRef) -> Option<SignatureQuery> {
         let rules: Vec<TrustRule> = self.trust.iter().filter(|rule| rule.covers(image)).cloned().collect();
         (!rules.is_empty())
             .then(|| Some(SignatureQuery { image: image.by_digest(&self.digest(&image.text)?), rules }))?
     }
 
-    /// Counts the logs that were asked for out of turn in the last seconds.
+    /// Counts the services whose logs were requested outside the routine rounds in the last few seconds.
     pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
         self.postmortems.values().filter(|asked| asked.routine_logs == 0 && now.since(asked.at) < PAUSE).count()
     }
 
-    /// Iterates over the services whose turn came after a time, as the numbers of their logs.
+    /// For each service whose routine log reading was requested after `time`, yields the number of task logs requested.
     pub(crate) fn turns_after(&self, time: Time) -> impl Iterator<Item = usize> {
         let turns = self.postmortems.values().filter(move |asked| asked.routine_logs > 0 && asked.at > time);
         turns.map(|asked| asked.routine_logs)
@@ -538,13 +562,13 @@ impl Facts {
         self.usage_round == Some(round)
     }
 
-    /// Returns the facts with the user's contracts beside the built-in ones.
+    /// Adds the user's contracts to the built-in contracts.
     #[must_use]
     pub fn with_contracts(self, contracts: &Contracts) -> Self {
         Self { contracts: Arc::new(contracts.clone()), ..self }
     }
 
-    /// Returns the facts with configured base images for images that do not name theirs, by repository.
+    /// Sets the configured base image of each repository, for images that do not record their base image.
     #[must_use]
     pub fn with_bases(self, bases: &BTreeMap<String, String>) -> Self {
         let canonical = |name: &String| ImageRef::parse(name).map(|image| image.canonical_repository()).ok();
@@ -552,13 +576,13 @@ impl Facts {
         Self { bases: Arc::new(bases.collect()), ..self }
     }
 
-    /// Returns the facts with the control plane that the configuration names for the cluster.
+    /// Sets the cluster's pgEdge control plane from the configuration.
     #[must_use]
     pub fn with_control_plane(self, settings: Option<&ControlPlaneSettings>) -> Self {
         Self { control_plane: settings.cloned(), ..self }
     }
 
-    /// Returns the facts with what the configuration says about signatures and tags.
+    /// Sets the configured trust rules for signatures, and the patterns that extract versions from tags.
     #[must_use]
     pub fn with_rules(self, trust: &[TrustRule], tag_patterns: &BTreeMap<String, String>) -> Self {
         Self { trust: trust.into(), tag_patterns: Arc::new(tag_patterns.clone()), ..self }
@@ -572,7 +596,7 @@ impl Facts {
         self.control_plane.as_ref()
     }
 
-    /// Returns the configured base image for the repository of an image.
+    /// Returns the base image that the `[bases]` setting gives for the image's repository.
     pub fn base_of(&self, image: &ImageRef) -> Option<&str> {
         self.bases.get(&image.canonical_repository()).map(String::as_str)
     }
@@ -581,24 +605,24 @@ impl Facts {
         self.contracts.get(name)
     }
 
-    /// Returns whether the registry of a reference has said that it counts pulls. Each image that is looked up costs one or two.
+    /// True if the registry of `reference` has reported a pull limit. Each image lookup there costs one or two pulls.
     pub fn counts_pulls(&self, reference: &str) -> bool {
         ImageRef::parse(reference).is_ok_and(|image| self.allowances.contains_key(&image.host))
     }
 
-    /// Returns the request limit that a registry host last reported, if any.
+    /// Returns the rate limit that a registry host reported most recently, if any.
     pub fn allowance(&self, host: &str) -> Option<RateLimit> {
         self.allowances.get(host).copied()
     }
 
-    /// Returns the time at which a registry that stopped answering had this image; `None` if it answers, or never
-    /// confirmed the image.
+    /// Returns when a registry that has stopped responding last confirmed the image. `None` if the registry is
+    /// responding, or never confirmed the image.
     pub fn had(&self, reference: &str) -> Option<Time> {
         self.had.get(reference).copied()
     }
 }
 
-/// Returns whether a query has succeeded or failed. Always `false` if the world holds its answer.
+/// True if the query has succeeded or failed. Always false for a query whose answer is stored in the `World`.
 pub(crate) fn is_answered(query: &FactQuery, facts: &Facts) -> bool {
     facts.answer(query).is_some_and(|answer| answer.status() != Status::Open)
 }

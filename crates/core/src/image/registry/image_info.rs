@@ -1,4 +1,4 @@
-//! Descriptions of images, from their manifests and configurations (OCI image-spec).
+//! Image metadata as registries serve it: manifests, configurations (OCI image-spec), files and package lists.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,15 +10,15 @@ use crate::reference::{Digest, ImageRef, Platform};
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
-/// The description of an image. It belongs to a digest and never changes.
+/// The manifest and configuration of an image. This metadata belongs to one digest and never changes.
 ///
-/// If the digest is that of an index, layers and configuration are those of one of its images: of
-/// `linux/amd64`, or else of the first one. Control characters are removed from all texts.
+/// For a multi-platform index, the layers and configuration are those of the `linux/amd64` image, or else of the first
+/// image. Control characters are removed from all strings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageInfo {
-    /// The digest described: that of an index or of a single manifest.
+    /// The digest that was looked up, which identifies either an index or a single manifest.
     pub digest: Digest,
-    /// The media type of the index or manifest with that digest.
+    /// The media type of the index or manifest that `digest` identifies.
     pub media_type: String,
     /// The entries of the index; empty for a single manifest.
     #[serde(default)]
@@ -26,9 +26,9 @@ pub struct ImageInfo {
     /// Annotations of the index and of the image's manifest; the manifest's take precedence.
     #[serde(default)]
     pub annotations: BTreeMap<String, String>,
-    /// The platform of these layers and this configuration, if known.
+    /// The platform that `layers` and `config` belong to, if known.
     pub platform: Option<Platform>,
-    /// The digest of the manifest of these layers and this configuration.
+    /// The digest of the manifest that `layers` and `config` come from.
     pub manifest: Digest,
     /// The image's layers, lowest first.
     #[serde(default)]
@@ -54,17 +54,16 @@ pub struct IndexEntry {
     pub subject: Option<Digest>,
 }
 
-/// A layer, as the registry serves it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageLayer {
-    /// The digest of the layer as the registry serves it.
+    /// The digest of the compressed layer, as the registry serves it.
     pub digest: Digest,
     /// The media type, which names the compression.
     pub media_type: String,
-    /// The size in bytes, as the registry serves it.
+    /// The compressed size of the layer in bytes.
     pub size: u64,
-    /// The digest of the unpacked layer, if the configuration lists it. It is the same for the same
-    /// content, however compressed.
+    /// The digest of the unpacked layer, if the image configuration lists it. The same content has the same `diff_id`
+    /// however the layer is compressed.
     pub diff_id: Option<Digest>,
 }
 
@@ -74,28 +73,26 @@ pub struct ImageLayer {
 pub struct ImageConfig {
     pub created: Option<Time>,
     pub labels: BTreeMap<String, String>,
-    /// The words of the entry point; empty: none.
+    /// The `ENTRYPOINT` and its arguments. Empty if the image has no entry point.
     pub entrypoint: Vec<String>,
-    /// The words of the default command; empty: none.
+    /// The `CMD` and its arguments. Empty if the image has no default command.
     pub cmd: Vec<String>,
-    /// The user that the image runs as; empty: root.
+    /// The user that the image runs as. An empty string means root.
     pub user: String,
     /// The exposed ports, such as `5432/tcp`.
     pub ports: Vec<String>,
-    /// The paths declared as volumes.
     pub volumes: Vec<String>,
-    /// The working directory; may be empty.
     pub workdir: String,
-    /// The signal that stops a container; empty: `SIGTERM`.
+    /// The signal that stops a container. An empty string means `SIGTERM`.
     pub stop_signal: String,
-    /// The health check (`CMD-SHELL …`); empty: none.
+    /// The health check command, such as `CMD-SHELL …`. Empty if the image has no health check.
     pub health: Vec<String>,
-    /// The names of the environment variables.
+    /// The names of the environment variables, without their values.
     pub env: Vec<String>,
-    /// The version numbers in those variables that hold the version of a known product, such as `PG_MAJOR`, by name.
+    /// The environment variables that hold a known product's version, such as `PG_MAJOR`, each with the version number.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub versions: BTreeMap<String, String>,
-    /// The paths in those variables that set the data directory of a known database, such as `PGDATA`, by name.
+    /// The environment variables that set a known database's data directory, such as `PGDATA`, each with the path.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub data_directories: BTreeMap<String, String>,
     /// The build steps, oldest first.
@@ -106,17 +103,17 @@ pub struct ImageConfig {
 #[serde(default)]
 pub struct BuildStep {
     pub created: Option<Time>,
-    /// The command as the builder recorded it. Values of variables and build arguments are left out: they
-    /// may hold secrets.
+    /// The step's command as the builder recorded it. The values of environment variables and build arguments are left
+    /// out, because they may hold secrets.
     pub by: String,
-    /// True if the step made no layer.
+    /// True if the build step created no layer.
     pub empty: bool,
 }
 
 /// The annotation that holds the reference of the base image.
 pub(crate) const BASE_NAME: &str = "org.opencontainers.image.base.name";
 
-/// Returns the base reference that the image names, if any.
+/// Returns the reference of the base image, if the image records one in an annotation or label.
 pub(crate) fn named_base(about: &ImageInfo) -> Option<&str> {
     about.note(BASE_NAME).map(str::trim)
 }
@@ -134,13 +131,13 @@ impl ImageInfo {
         found.map(String::as_str).filter(|text| !text.trim().is_empty())
     }
 
-    /// True for one of Docker's official images, also from a mirror. Docker rebuilds those, and their users cannot.
+    /// True for a Docker Official Image, even if it comes from a mirror. Only Docker can rebuild these images.
     pub(crate) fn is_official(&self, image: &ImageRef) -> bool {
         (image.host == "docker.io" && image.path.starts_with("library/"))
             || self.annotations.keys().any(|key| key.starts_with("com.docker.official-images."))
     }
 
-    /// Returns whether the image can start without a command from the service.
+    /// True if the image has an `ENTRYPOINT` or a `CMD`, so a service need not supply a command.
     pub fn has_command(&self) -> bool {
         !self.config.entrypoint.is_empty() || !self.config.cmd.is_empty()
     }
@@ -152,7 +149,6 @@ impl ImageInfo {
     }
 }
 
-/// One entry in the file tree of an image.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct FileEntry {
     /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
@@ -173,19 +169,18 @@ pub enum FileKind {
     Special,
 }
 
-/// The progress of reading an image's layers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LayerReadProgress {
-    /// The layer being read, counted from 1.
+    /// The number of the layer being read, counted from 1.
     pub layer: usize,
     pub layers: usize,
-    /// Bytes read so far, of all layers, compressed as the registry serves them.
+    /// The compressed bytes read so far, over all layers.
     pub bytes: u64,
     /// The total number of bytes to read.
     pub of: u64,
 }
 
-/// The files of an image, or the progress of reading them.
+/// The state of reading an image's file list: in progress, complete or failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageFilesState {
     Reading(LayerReadProgress),
@@ -203,11 +198,12 @@ impl ImageFilesState {
     }
 }
 
-/// The packages of each platform of an image; none if it has no index, which is where builders attach them.
+/// The packages of an image, for each platform. Empty if the image has no index, because builders attach package lists
+/// to the index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PackageList(pub Vec<PlatformPackages>);
 
-/// The packages of one image of an index. Those of another platform can have other versions, or be other packages.
+/// The packages of one platform's image. Another platform can have different packages or versions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlatformPackages {
     /// The platform, such as `linux/arm64`.
@@ -218,9 +214,8 @@ pub struct PlatformPackages {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Package {
-    /// The name, as the package manager writes it.
     pub name: String,
-    /// The version; empty if the list does not have it.
+    /// The package's version. Empty if the package list does not give a version.
     pub version: String,
 }
 

@@ -1,4 +1,4 @@
-//! Recognizes a build date that an image has only taken over from its base image, as those of ko and Jib do.
+//! Detects a build time that an image inherited from its base image, as images built with ko or Jib do.
 
 use std::time::Duration;
 
@@ -8,13 +8,16 @@ use super::image_info::BASE_NAME;
 use super::{Build, FactQuery, Facts, ImageInfo, is_answered};
 use crate::reference::{Digest, ImageRef};
 
-/// A base image's label may be a little younger than its last build step.
+/// How much later than a base image's last build step the time in the base image's label may be.
 const SAME_BUILD: Duration = Duration::from_secs(3600);
 
+/// True if the image's build time is really the build time of its base image.
+///
 /// # Errors
-/// The query that has to be answered first.
+///
+/// The query that must be answered first.
 pub(crate) fn has_inherited_date(about: &ImageInfo, facts: &Facts) -> Result<bool, FactQuery> {
-    // A builder writes annotations itself, and never copies them from the base.
+    // A time in an annotation is the image's own: builders never copy annotations from the base image.
     let Some(time) = Build::stated_by(about).time.filter(|_| !about.annotations.contains_key(CREATED)) else {
         return Ok(false);
     };

@@ -1,4 +1,4 @@
-//! The builds behind references, as far as the facts have them, and the queries for the rest.
+//! Finds the build behind an image reference in the facts, and creates the queries for builds that are still unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use super::{Build, Fact, FactQuery, Facts, LocalImage, LocalOrigin, LookupError}
 use crate::reference::{ImageRef, without_digest};
 
 impl Build {
-    /// Returns the build that a reference names, as far as that was read.
+    /// Returns the build that `reference` points to. `None` if the facts do not have the build yet.
     pub fn of(reference: &str, facts: &Facts) -> Option<Self> {
         let Some(digest) = facts.digest(reference) else {
             let local = || facts.local_build(reference).map(|local| &local.build);
@@ -21,7 +21,8 @@ impl Build {
         read.cloned().or_else(|| facts.image_info(&whole).known().map(|about| Self::stated_by(about)))
     }
 
-    /// Returns the queries for the builds of references in one repository; none where they would be counted as pulls.
+    /// Returns the queries for the unknown builds of `references`, which must all be in one repository. Returns no
+    /// queries if the registry might count them as pulls.
     pub fn queries<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeSet<FactQuery> {
         let mut references = references.into_iter().peekable();
         let Some(first) = references.peek().and_then(|text| ImageRef::parse(text).ok()) else { return BTreeSet::new() };
@@ -40,7 +41,8 @@ impl Build {
     }
 }
 
-/// Returns the builds of references, without the commits that different builds share: those may be a base image's.
+/// Returns the known build of each reference. A commit that appears in several different builds is removed from those
+/// builds, because the commit may come from a shared base image.
 pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeMap<String, Build> {
     let mut builds: BTreeMap<String, Build> =
         references.into_iter().filter_map(|text| Some((text.to_owned(), Build::of(text, facts)?))).collect();
@@ -49,7 +51,8 @@ pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &F
 }
 
 impl Facts {
-    /// Returns the image that the connected engine has built under a name. One of unknown origin counts if no registry has that name.
+    /// Returns the image with this name if the image was built on the connected Docker Engine. An image of unknown
+    /// origin counts as built there if no registry has the name.
     pub(crate) fn local_build(&self, reference: &str) -> Option<&LocalImage> {
         self.local(reference).known()?.as_ref().filter(|local| match local.origin {
             LocalOrigin::Built => true,
@@ -58,7 +61,10 @@ impl Facts {
         })
     }
 
-    /// A name without a registry goes to Docker Hub, which asks for a login if it does not know it, and may not be reachable at all.
+    /// True if the failed lookup of `reference` suggests that no registry has the image.
+    ///
+    /// A name without a registry is looked up at Docker Hub, which asks for a login if the name is unknown, and which
+    /// may not be reachable at all. So for Docker Hub those failures count too.
     fn is_in_no_registry(&self, reference: &str) -> bool {
         match self.image(reference).failed() {
             Some(LookupError::NotFound | LookupError::ImageId) => true,
@@ -69,7 +75,7 @@ impl Facts {
         }
     }
 
-    /// Returns the next query for [`Self::local_build`], which may be answered.
+    /// Returns the next query that [`Self::local_build`] depends on. The query may already have an answer.
     pub(crate) fn local_build_query(&self, reference: &str) -> FactQuery {
         match self.local(reference).known() {
             Some(Some(local)) if local.origin == LocalOrigin::Unknown => FactQuery::Image(reference.to_owned()),
@@ -77,7 +83,8 @@ impl Facts {
         }
     }
 
-    /// Returns whether the tags of a repository are those of the connected engine, because no registry has it.
+    /// True if the repository's tags were listed by the connected Docker Engine, because no registry has the
+    /// repository.
     pub fn is_listed_locally(&self, repository: &str) -> bool {
         matches!(self.tags(repository), Fact::Known { via: super::FactSource::Engine, .. })
     }

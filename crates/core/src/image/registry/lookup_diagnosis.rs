@@ -1,4 +1,4 @@
-//! Messages and hints for failed look-ups.
+//! Turns a failed image lookup into a finding with a code, a message and a hint.
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::image::registry::LookupError;
@@ -29,9 +29,10 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     LookupDiagnosis { code, cause, hint }
 }
 
-/// Builds the finding for a failed look-up: an error, which blocks the step. It is only a warning if the
-/// image `ran` here and pinnace has no credentials or is rate limited, because the service pulls with its
-/// own credentials.
+/// Builds the finding for a failed image lookup. The finding is normally an error, which blocks the step.
+///
+/// The finding is only a warning if the image already `ran` here and pinnace lacks credentials or is rate-limited,
+/// because the service pulls with its own credentials.
 pub fn failure(image: &ImageRef, why: &LookupError, ran: bool) -> FindingWithoutSubject {
     let LookupDiagnosis { code, cause, hint } = refusal(image, why);
     let verdict = if code == Code::Broken { "cannot be pulled" } else { "could not be verified" };

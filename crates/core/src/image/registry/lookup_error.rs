@@ -1,4 +1,4 @@
-//! The reasons why a query to a registry failed, with one table of words for every screen, finding and command.
+//! The reasons why a registry query can fail. All screens, findings and commands take their wording from here.
 
 use crate::reference::Platform;
 use crate::text::command::Command;
@@ -10,47 +10,47 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "why", content = "text")]
 pub enum LookupError {
-    /// A tag, digest or repository that the registry does not have.
+    /// The registry does not have the tag, digest or repository.
     NotFound,
-    /// An image that the registry lists, and of which it lacks a part; the text is a clause that says which.
+    /// The registry lists the image, but a part of the image is missing. Holds a clause that names the missing part.
     Broken(String),
-    /// Credentials that the registry refuses.
+    /// The registry rejected the credentials.
     Denied,
-    /// A registry that requires credentials, while none are configured.
+    /// The registry requires credentials, and none are configured.
     NoCredentials,
-    /// The operator's own credentials, which could not be read or must not be sent, while the registry requires some.
+    /// The registry requires credentials, but the operator's credentials could not be read or must not be sent.
     Credentials {
         cause: String,
-        /// The next step, as an imperative.
+        /// Advice for the operator, phrased as an imperative.
         hint: String,
     },
-    /// No answer, because name resolution, connection or TLS failed or timed out; the text is the cause.
+    /// Name resolution, the connection or TLS failed or timed out. Holds the cause.
     Unreachable(String),
-    /// The registry's rate limit, which is used up for now.
     RateLimited,
-    /// Any other error status, of the registry or of a proxy or a policy before it.
+    /// Any other HTTP error status, from the registry itself or from a proxy or policy in front of the registry.
     Status {
         code: u16,
-        /// The reason in the answer's body; may be empty.
+        /// The reason given in the response body. May be empty.
         reason: String,
     },
-    /// A web page instead of a registry's answer, as from a sign-in page or a proxy; holds its media type.
+    /// The response was a web page, such as a sign-in page or a proxy's error page. Holds the page's media type.
     WebPage(String),
-    /// A reference that is the id of an image; no registry was asked.
+    /// The reference is an image ID, so no registry was asked.
     ImageId,
-    /// The engine was not allowed to make the look-up, so nothing is known about the registry.
+    /// A proxy in front of the Docker daemon refused the lookup, so nothing is known about the registry.
     Filtered,
-    /// A manifest of schema 1, with its media type. Docker Engine 26 and newer do not pull those.
+    /// The image has a schema 1 manifest, which Docker Engine 26 and newer cannot pull. Holds the manifest's media
+    /// type.
     OldFormat(String),
     Other(String),
 }
 
 const ID: &str = "an image ID cannot be looked up in a registry";
 
-/// The words for an HTTP status: a clause that follows the registry's name, and the next step for the operator.
+/// Returns the wording for an HTTP status: a clause to follow the registry's name, and advice for the operator.
 ///
-/// Sources: RFC 9110 for most; RFC 6585 for 511; RFC 7725 for 451; RFC 4918 for 423 and 507; Harbor answers 412 where a
-/// project's policy blocks an image; 520 to 527 are Cloudflare's for a server that it cannot reach.
+/// Sources: RFC 9110 for most codes, RFC 6585 for 511, RFC 7725 for 451, and RFC 4918 for 423 and 507. Harbor responds
+/// with 412 if a project's policy blocks an image. Cloudflare uses 520 to 527 for a server that it cannot reach.
 fn words(code: u16) -> (&'static str, &'static str) {
     match code {
         400 => (
@@ -103,58 +103,60 @@ fn words(code: u16) -> (&'static str, &'static str) {
 }
 
 impl LookupError {
-    /// Returns the beginning of the cause of a refused connection.
+    /// Returns the prefix of the error message for a refused connection to `address`.
     pub fn refused_by(address: &str) -> String {
         format!("cannot connect to {address}: ")
     }
 
-    /// Returns whether the registry itself failed: it answered with a server error.
+    /// True if the registry itself failed with a server error: any 5xx status except 501, 505 and 511.
     pub fn is_server_error(&self) -> bool {
         matches!(self, Self::Status { code: 500..=599, .. })
             && !matches!(self, Self::Status { code: 501 | 505 | 511, .. })
     }
 
-    /// The words for a host that answers a TLS handshake in plain HTTP.
+    /// The error text for a host that responds to a TLS handshake in plain HTTP.
     pub const PLAIN_HTTP: &str = "it speaks plain http";
 
-    /// The cause may have been joined with the engine's, so only its words tell.
+    /// True if the registry responded to a TLS handshake in plain HTTP. This searches the error text, because the cause
+    /// may have been combined with the Docker Engine's error.
     pub fn is_plain_http(&self) -> bool {
         matches!(self, Self::Unreachable(cause) if cause.contains(Self::PLAIN_HTTP))
     }
 
-    /// Returns whether another login may help: the registry requires one, refuses the one in use, or denies access.
+    /// True if different credentials may help: the registry requires a login, rejects the current credentials, or
+    /// denies access.
     pub fn concerns_login(&self) -> bool {
         matches!(self, Self::Denied | Self::NoCredentials | Self::Credentials { .. } | Self::Status { code: 403, .. })
     }
 
-    /// Returns whether the registry has decided not to serve the image to anybody, such as by a policy.
+    /// True if the registry refuses to serve the image to anybody, for example because of a policy.
     pub fn is_blocked(&self) -> bool {
         matches!(self, Self::Status { code: 402 | 412 | 423 | 451, .. })
     }
 
-    /// Returns whether the registry lacks the image, or a part of it.
+    /// True if the image, or a part of the image, is missing from the registry.
     pub fn is_missing(&self) -> bool {
         matches!(self, Self::NotFound | Self::Broken(_))
     }
 
-    /// Returns whether no node can pull the image, whatever its login and its network are.
+    /// True if no node can pull the image, regardless of the node's credentials and network.
     pub fn prevents_pull(&self) -> bool {
         self.is_missing() || self.is_blocked()
     }
 
-    /// Returns whether the same question may get an answer later, or with another login.
+    /// True if the same query may succeed later, or with different credentials.
     pub(crate) fn may_pass(&self) -> bool {
         matches!(self, Self::RateLimited | Self::Unreachable(_) | Self::WebPage(_))
             || self.is_server_error()
             || self.concerns_login()
     }
 
-    /// Says that the image of a platform is missing below an index.
+    /// Creates the error for an index that lists `platform` although the platform's manifest is missing.
     pub fn lost_platform(platform: &Platform) -> Self {
         Self::Broken(format!("the manifest for {platform} is missing"))
     }
 
-    /// Returns a few words for use after a name and a colon.
+    /// Describes the error in a few words that can follow a name and a colon, such as "not found".
     pub fn text(&self) -> Cow<'_, str> {
         Cow::Borrowed(match self {
             Self::NotFound => "not found",
@@ -174,7 +176,7 @@ impl LookupError {
         })
     }
 
-    /// Returns a short sentence without the cause, for places with no room for the registry's name.
+    /// Describes the error in a short sentence without details, for places that have no room for the registry's name.
     pub fn brief(&self) -> Cow<'static, str> {
         Cow::Borrowed(match self {
             Self::NotFound | Self::ImageId => "not in the registry",
@@ -190,7 +192,8 @@ impl LookupError {
         })
     }
 
-    /// Returns a full sentence about the answer of registry `host` to a request for `what` (`such image`).
+    /// Describes the error in a full sentence that names the registry `host`. `what` is the requested object, as in
+    /// "ghcr.io has no such image", where `what` is "such image".
     pub fn sentence(&self, host: &str, what: &str) -> String {
         match self {
             Self::NotFound => format!("{host} has no {what}"),
@@ -202,7 +205,7 @@ impl LookupError {
             Self::RateLimited => format!("{host} is rate-limiting requests"),
             Self::Unreachable(cause) => {
                 match [Self::refused_by(host), format!("{host}: ")].iter().find_map(|it| cause.strip_prefix(it)) {
-                    // The cause may name this host, or another one, such as that of the tokens.
+                    // The cause may already name this host, or may name another host such as the token server.
                     None if cause.split_whitespace().any(|word| word.trim_end_matches(':') == host) => cause.clone(),
                     rest => format!("{host} cannot be reached: {}", rest.unwrap_or(cause)),
                 }
@@ -213,7 +216,7 @@ impl LookupError {
         }
     }
 
-    /// Returns the next step for the operator after a failed query to registry `host`, as an imperative.
+    /// Returns advice for the operator after a failed query to the registry `host`, phrased as an imperative.
     pub fn hint(&self, host: &str) -> Hint {
         let login = Command::Login(host.to_owned());
         let advice = match self {
@@ -224,7 +227,7 @@ impl LookupError {
                          untagged manifests"
                 )
             }
-            // Docker Hub and Quay answer so for a repository that does not exist, too.
+            // Docker Hub and Quay also deny access to a repository that does not exist.
             Self::Denied => {
                 return "check the repository name and your permissions; if your token has expired, log in again with "
                     + login;

@@ -1,4 +1,20 @@
-//! Facts about images from their registries, each with its time and source.
+//! Facts: the answers of registries, credential stores, the Docker Engine and the version manifest.
+//!
+//! A [`Fact`] is unknown, pending, known or failed. An unknown fact is never treated as "does not exist". This crate
+//! does no I/O, so code that lacks a fact returns a [`FactQuery`]. The caller looks up the answer (`fact_lookup.rs` in
+//! the engine crate), stores the resulting [`FactUpdate`], and calls the code again.
+//!
+//! Start at [`Facts`], a single map from query to answer. The kind of a query determines when the answer expires.
+//!
+//! The other files hold the values in the answers, and the conclusions drawn from them:
+//!
+//! - `image_info.rs`: an image's manifest, configuration, files and packages.
+//! - `build.rs`, `known_builds.rs` and `inherited_date.rs`: when an image was built, and from which commit.
+//! - `base_image.rs`: whether an image's base image is outdated.
+//! - `tags/` and `typed_tag.rs`: the order of a repository's tags, and the tag that a user means.
+//! - `signature.rs`: who must have signed an image.
+//! - `version_manifest.rs`: pgEdge's list of tested images.
+//! - `lookup_error.rs` and `lookup_diagnosis.rs`: why a lookup failed, and what to do next.
 
 mod base_image;
 mod build;
@@ -39,29 +55,28 @@ pub use version_manifest::{
 use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
-/// The number of images that a list looks up unasked at a registry that counts pulls: Docker Hub allows 100 in six hours.
+/// How many images a listing looks up by default at a registry that limits pulls. The number is small because Docker
+/// Hub allows 100 pulls in six hours.
 pub const FEW_PULLS: usize = 2;
 
-/// The party that a fact was learned from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FactSource {
     Registry,
     /// The engine's `/distribution` endpoint.
     Engine,
-    /// A list that a person or a vendor maintains: a file, a URL, or the built-in list.
+    /// A list that a person or a vendor maintains, read from a file, from a URL or from the built-in copy.
     #[serde(rename = "written")]
     Curated,
 }
 
-/// The state of a query: its answer or failure, with time and source.
+/// The state of a query: not sent, pending, answered or failed. An answer carries its time and source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Fact<T> {
-    /// A query that was never sent.
+    /// The query was never sent. This does not mean that the queried object is absent.
     #[default]
     Unknown,
     Pending,
-    /// An answer.
     Known {
         value: T,
         at: Time,
@@ -88,27 +103,27 @@ impl<T> Fact<T> {
         }
     }
 
-    /// Returns whether the query has succeeded or failed.
+    /// True if the query has finished, whether it succeeded or failed.
     pub fn answered(&self) -> bool {
         matches!(self, Self::Known { .. } | Self::Failed { .. })
     }
 }
 
-/// The digest that a reference names, with its platforms.
+/// The result of resolving an image reference: the digest that the reference points to, and the supported platforms.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResolvedImage {
     /// The digest of the index, or of the image's manifest if there is no index.
     pub digest: Digest,
-    /// The supported platforms, without attestations. `None` means that they are unknown, not that there are none.
+    /// The platforms that the image supports, excluding attestations. `None` means unknown, not unsupported.
     pub platforms: Option<Vec<Platform>>,
-    /// The compressed size of all layers of one platform, in bytes; `None` if it needs further requests.
+    /// The compressed size of one platform's layers, in bytes. `None` if finding the size would take more requests.
     #[serde(default)]
     pub size: Option<u64>,
     /// The digests of the images that an index lists. Empty for a single manifest, and in an answer from
     /// the engine.
     #[serde(default)]
     pub children: Vec<Digest>,
-    /// The platforms of the swarm's nodes that an index lists, and whose images the registry lacks.
+    /// Platforms of the swarm's nodes that the image's index lists, but whose manifests are missing from the registry.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<Platform>,
     /// The registry's request limit, if it reports one.
@@ -117,7 +132,7 @@ pub struct ResolvedImage {
 }
 
 impl ResolvedImage {
-    /// Creates a fact from a digest and platforms only, as the engine reports them.
+    /// Creates a result with only a digest and platforms, which is all that the Docker Engine reports.
     pub fn new(digest: Digest, platforms: Option<Vec<Platform>>) -> Self {
         Self { digest, platforms, size: None, children: Vec::new(), lost: Vec::new(), allowance: None }
     }
@@ -136,22 +151,22 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
-    /// Returns whether a quarter is left after so many requests. That is kept for the pulls of the nodes.
+    /// True if at least a quarter of the limit remains after `requests` more requests. That quarter is reserved for the
+    /// nodes' pulls.
     pub(crate) fn can_spare(self, requests: u64) -> bool {
         self.remaining.saturating_sub(requests).saturating_mul(4) >= self.limit
     }
 }
 
-/// The tags of a repository, as the registry lists them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tags {
     pub names: Vec<String>,
     /// True if the registry has more tags than were read.
     pub cut: bool,
-    /// The builds of the commits' tags that this machine has read before.
+    /// The commit tags whose builds this machine has read before, each with its build.
     #[serde(skip)]
     pub dated: Vec<(String, Build)>,
-    /// The commits' tags without a date that have appeared since this machine first listed the repository.
+    /// Commit tags with no known build time that have appeared since this machine first listed the repository.
     #[serde(skip)]
     pub added: Vec<String>,
 }

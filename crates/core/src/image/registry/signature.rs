@@ -1,26 +1,27 @@
-//! Who must have signed an image, and who did.
+//! Trust rules, which say who must have signed an image, and the query that verifies a signature.
 
 use crate::reference::ImageRef;
 
-/// Who signs the images of some repositories.
+/// Requires the images of certain repositories to be signed by a certain signer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TrustRule {
-    /// Each with its registry; one that ends in `*` stands for all that begin like it.
+    /// The repositories that the rule covers, each including its registry. An entry that ends in `*` matches by prefix.
     pub repositories: Vec<String>,
     pub signer: Signer,
-    /// The file of Sigstore's trusted root; `None` for the public one.
+    /// The path of the Sigstore trusted root file. `None` means Sigstore's public root.
     pub root: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Signer {
-    /// The holder of the public key in this file.
+    /// The image must be signed with the key pair whose public key is in this file.
     Key(String),
-    /// An identity, or any that begins like one that ends in `*`, for which this issuer vouches.
+    /// The image must be signed by `identity`, as certified by `issuer`. An identity that ends in `*` matches by
+    /// prefix.
     Keyless { identity: String, issuer: String },
 }
 
-/// Returns whether a text is this one, or begins like it if it ends in `*`.
+/// True if `text` equals `pattern`. A pattern that ends in `*` matches by prefix.
 pub fn fits(pattern: &str, text: &str) -> bool {
     pattern.strip_suffix('*').map_or(pattern == text, |start| text.starts_with(start))
 }
@@ -30,25 +31,25 @@ impl TrustRule {
         self.repositories.iter().any(|pattern| covers(pattern, image))
     }
 
-    /// Returns those of its repositories that cover none of these images.
+    /// Iterates over the rule's repository patterns that match none of `images`.
     pub fn unmatched<'a>(&'a self, images: &'a [ImageRef]) -> impl Iterator<Item = &'a String> {
         self.repositories.iter().filter(|pattern| !images.iter().any(|image| covers(pattern, image)))
     }
 
-    /// Returns the one of its repositories that would cover an image if it ended in `/*`.
+    /// Returns the rule's repository pattern that would match `image` if `/*` were appended to the pattern.
     pub(crate) fn lacking_star(&self, image: &ImageRef) -> Option<&String> {
         self.repositories.iter().find(|pattern| covers(&format!("{pattern}/*"), image))
     }
 }
 
 fn covers(pattern: &str, image: &ImageRef) -> bool {
-    // The same registry under other spellings.
+    // Normalize the different spellings of the same registry.
     let host = image.host.to_lowercase().replace("registry-1.docker.io", "docker.io");
     let repository = format!("{}/{}", host.trim_end_matches(":443"), image.path);
     fits(pattern, &repository) || fits(pattern, &image.canonical_repository())
 }
 
-/// The question whether an image has a signature that one of some rules accepts.
+/// A request to verify that an image has a signature that at least one of `rules` accepts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SignatureQuery {
     /// The image, as `repository@digest`.
@@ -56,5 +57,5 @@ pub struct SignatureQuery {
     pub rules: Vec<TrustRule>,
 }
 
-/// Who signed an image; or why no signature counts, as a clause.
+/// The result of verifying an image's signatures: the signer, or a clause that explains why no signature was accepted.
 pub type Signed = Result<String, String>;

@@ -1,4 +1,6 @@
-//! What a typed tag stands for. Nothing that merely resembles it is ever taken in its place.
+//! Resolves a tag that the user typed, which may be an abbreviated commit, to a real tag.
+//!
+//! A tag that merely looks similar may be suggested, but is never used in place of the typed tag.
 
 use std::collections::BTreeSet;
 
@@ -8,16 +10,17 @@ use crate::text::fuzzy::nearest;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TypedTag {
-    /// The tag itself, or the only one with these digits of a commit.
+    /// The typed tag itself, or the only tag that matches the typed commit digits.
     Is(String),
     Ambiguous(Vec<String>),
-    /// The only match in a list that is cut.
+    /// The only match so far. The registry's tag list is incomplete or missing, so other tags may match too.
     Unsure(String),
     Unknown,
 }
 
 impl TypedTag {
-    /// `had` are the tags that the services had, and `listed` those of the registry, if it has answered.
+    /// Resolves `typed` against the tags that the services had before (`had`) and the registry's tags (`listed`), if
+    /// the registry has answered.
     pub fn read<'a>(typed: &str, had: impl IntoIterator<Item = &'a str>, listed: Option<&'a Tags>) -> Self {
         let had: BTreeSet<&str> = had.into_iter().filter(|tag| names_tag(typed, tag)).collect();
         let mut found = had.clone();
@@ -38,7 +41,8 @@ impl TypedTag {
     }
 }
 
-/// Of several tags of one commit, that is meant which was typed as it is shown.
+/// Picks the one tag in `found` that `typed` stands for. If several tags have the same commit, the tag whose short form
+/// was typed wins. `None` if the choice is ambiguous.
 pub(crate) fn only_match<'a>(typed: &str, found: &BTreeSet<&'a str>) -> Option<&'a str> {
     if found.len() == 1 || found.contains(typed) {
         return found.get(typed).or(found.first()).copied();
@@ -50,7 +54,8 @@ pub(crate) fn only_match<'a>(typed: &str, found: &BTreeSet<&'a str>) -> Option<&
     shown.first().copied().filter(|_| is_one_commit && shown.len() == 1)
 }
 
-/// Returns the tag that a mistyped one may have meant. Another commit, date or build number is no typing mistake.
+/// Returns the tag that a mistyped tag probably stands for. A different commit, date or build number does not count as
+/// a typo.
 pub fn similar_tag<'a>(typed: &str, tags: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let has_same_ids = |tag: &&str| ids_in(tag).all(|id| ids_in(typed).any(|own| agree(own, id)));
     nearest(typed, tags.into_iter().filter(has_same_ids)).filter(|meant| *meant != typed)

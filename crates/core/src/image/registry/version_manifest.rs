@@ -1,7 +1,7 @@
-//! The version manifest: the images that were built and tested for each version.
+//! The version manifest: pgEdge's list of the images that were built and tested for each version.
 //!
-//! The format is pgEdge's schema version 1, as its control plane reads it
-//! (`server/internal/orchestrator/swarm`, `github.com/pgEdge/control-plane`).
+//! The format is pgEdge's schema version 1, as the control plane reads it (`server/internal/orchestrator/swarm` in
+//! `github.com/pgEdge/control-plane`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,24 +14,24 @@ use crate::time::Time;
 /// Where pgEdge publishes its current manifest.
 const LIVE: &str = "https://downloads.pgedge.com/manifests/release/control-plane/version-manifest.json";
 
-/// The component whose images are keyed by PostgreSQL and Spock version.
+/// The name of the manifest's PostgreSQL component, whose images are keyed by both PostgreSQL and Spock version.
 pub const POSTGRES: &str = "postgres";
 /// The prefix for images that name no registry, unless the configuration sets another one.
 pub const REPOSITORY_HOST: &str = "ghcr.io/pgedge";
-/// The supported `schema_version`.
+/// The only `schema_version` of the version manifest that pinnace accepts.
 const SCHEMA: i64 = 1;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Stability {
-    /// An image for general use; the default if the manifest names no state.
+    /// An image for general use. This is the default if the manifest gives no stability.
     #[default]
     Stable,
-    /// An image under development, or in a state that this version of pinnace does not know.
+    /// An image under development, or an image whose stability this version of pinnace does not recognize.
     Dev,
 }
 
-/// One image of the manifest.
+/// One image in the version manifest, with the versions that the image provides.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionEntry {
     /// The version of PostgreSQL, or of another component.
@@ -42,7 +42,7 @@ pub struct VersionEntry {
     /// The image, including its registry.
     pub image: String,
     pub stability: Stability,
-    /// True if the manifest marks the image as the default.
+    /// True if the manifest marks this image as its component's default.
     pub default: bool,
 }
 
@@ -56,12 +56,11 @@ impl VersionEntry {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "lowercase", tag = "from", content = "at")]
 pub enum VersionManifestOrigin {
-    /// A local file, by its path.
     #[display("file {_0}")]
     File(String),
-    /// A URL that this process has fetched.
+    /// The URL from which this process fetched the manifest.
     Url(String),
-    /// The copy on disk of what a URL answered an earlier process.
+    /// The URL from which an earlier process fetched the manifest. The manifest was read from the cache on disk.
     #[display("{_0}, cached on disk")]
     Cache(String),
     #[display("built in")]
@@ -73,30 +72,27 @@ pub struct VersionManifest {
     /// Images by component, in the manifest's order within each component.
     pub components: BTreeMap<String, Vec<VersionEntry>>,
     pub origin: VersionManifestOrigin,
-    /// The date of the data: of the answer, of the file's last change, or of the built-in list.
+    /// The date of the manifest: the time of the download, of the file's last change, or of the built-in list.
     pub at: Option<Time>,
     /// The reason why the manifest could not be refreshed, if an older one is used.
     #[serde(default)]
     pub problem: Option<String>,
 }
 
-/// The reason why a text is not a version manifest; the messages are those of the control plane.
+/// Why a text is not a valid version manifest. The messages match those of pgEdge's control plane.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum VersionManifestError {
-    /// A text that is not JSON of the expected shape.
+    /// The text is not JSON of the expected shape.
     #[error("invalid JSON: {0}")]
     Json(String),
-    /// An unsupported `schema_version`.
     #[error("unsupported schema_version {0} (want {SCHEMA})")]
     Schema(i64),
     #[error("manifest missing images.postgres")]
     NoPostgres,
-    /// An entry with an invalid version or image.
     #[error("invalid version entry {{postgres:{postgres} spock:{spock}}}: {why}")]
     VersionEntry {
-        /// The version of PostgreSQL, or of the component.
+        /// The entry's PostgreSQL version, or the component's version for any other component.
         postgres: String,
-        /// The Spock version; may be empty.
         spock: String,
         why: String,
     },
@@ -121,7 +117,8 @@ struct VersionEntryBody {
 }
 
 impl VersionManifest {
-    /// Says that it is too old for a version of PostgreSQL, and how to read the current one; `None` unless its age is the reason.
+    /// Returns a hint that the manifest is too old for the version `postgres`, with instructions for using the current
+    /// manifest. `None` if the manifest's age is not the problem.
     pub(crate) fn hint_of_age(&self, postgres: &str) -> Option<String> {
         let wanted = Version::parse(postgres)?;
         let known: Vec<Version> = self.of(POSTGRES).iter().filter_map(|entry| Version::parse(&entry.version)).collect();
@@ -161,7 +158,7 @@ impl VersionManifest {
         for (name, lines) in text.images {
             let entries = lines.into_iter().map(|line| line.entry(name == POSTGRES, host));
             let mut entries = entries.collect::<Result<Vec<VersionEntry>, _>>()?;
-            // A later line for the same version wins.
+            // If a version is listed twice, the later entry wins.
             let mut known = BTreeSet::new();
             entries.reverse();
             entries.retain(|entry| known.insert((entry.version.clone(), entry.spock.clone())));
@@ -171,7 +168,8 @@ impl VersionManifest {
         Ok(Self { components, origin, at, problem: None })
     }
 
-    /// Moves the images of pgEdge's own repository to a mirror. A text that is no repository is ignored.
+    /// Rewrites the images under `ghcr.io/pgedge` to come from `mirror`. Does nothing if `mirror` is not a valid
+    /// repository prefix.
     pub fn move_to(&mut self, mirror: &str) {
         for entry in self.components.values_mut().flatten() {
             let name = entry.image.strip_prefix(REPOSITORY_HOST).and_then(|rest| rest.strip_prefix('/'));
@@ -182,7 +180,7 @@ impl VersionManifest {
         }
     }
 
-    /// True if the manifest has images of this repository and variant, but not this one.
+    /// True if the manifest lists images of the same repository and variant as `image`, but not `image` itself.
     pub(crate) fn omits(&self, image: &ImageRef) -> bool {
         let variant = |image: &ImageRef| Some(PgEdgeTag::parse(image.tag.as_deref()?)?.variant().to_owned());
         let mut listed = self.of(POSTGRES).iter().filter_map(|entry| ImageRef::parse(&entry.image).ok());
@@ -207,9 +205,11 @@ impl VersionManifest {
         found.ok_or_else(|| format!("unsupported spock version {spock}"))
     }
 
-    /// Returns the image of another component for a version; `latest` selects the component's default.
+    /// Returns the image for a version of a component other than PostgreSQL. The version `latest` selects the
+    /// component's default.
     ///
     /// # Errors
+    ///
     /// `unsupported COMPONENT version …`, with the component's name.
     pub fn component(&self, component: &str, version: &str) -> Result<&VersionEntry, String> {
         let found = match version {
@@ -219,28 +219,28 @@ impl VersionManifest {
         found.ok_or_else(|| format!("unsupported {component} version {version}"))
     }
 
-    /// Returns a component's default: the marked image, or else the last one.
+    /// Returns the image that is marked as the component's default, or else the component's last image.
     pub fn default_of(&self, component: &str) -> Option<&VersionEntry> {
         let entries = self.of(component);
         entries.iter().rfind(|entry| entry.default).or(entries.last())
     }
 
-    /// Returns the entry of this image, with its component; a digest is ignored.
+    /// Finds `image` in the manifest by repository and tag, and returns the component's name and the entry.
     pub fn of_image(&self, image: &ImageRef) -> Option<(&str, &VersionEntry)> {
         let mut all =
             self.components.iter().flat_map(|(name, entries)| entries.iter().map(move |it| (name.as_str(), it)));
         all.find(|(_, entry)| same(&entry.image, image))
     }
 
-    /// Returns the component that has images in the same repository as this one.
+    /// Returns the name of the component that has images in the same repository as `image`.
     pub fn component_of(&self, image: &ImageRef) -> Option<&str> {
         let in_it =
             |entry: &VersionEntry| ImageRef::parse(&entry.image).is_ok_and(|other| other.same_repository(image));
         self.components.iter().find(|(_, entries)| entries.iter().any(in_it)).map(|(name, _)| name.as_str())
     }
 
-    /// Returns the stable images for newer versions with the same majors of PostgreSQL and Spock, newest
-    /// first. Without `spock_major`, any version of Spock is included.
+    /// Returns the stable images for newer PostgreSQL versions with the same major versions of PostgreSQL and Spock,
+    /// newest first. If `spock_major` is `None`, any Spock version is included.
     pub fn newer(&self, postgres: &Version, spock_major: Option<u64>) -> Vec<&VersionEntry> {
         self.newer_of(POSTGRES, postgres, spock_major)
     }
@@ -263,7 +263,7 @@ fn major(text: Option<&str>) -> Option<u64> {
     Version::parse(text?).map(|version| version.major())
 }
 
-/// Returns whether two references name the same repository and tag.
+/// True if both references have the same repository and tag. Digests are ignored.
 fn same(text: &str, image: &ImageRef) -> bool {
     ImageRef::parse(text)
         .is_ok_and(|other| other.same_repository(image) && other.tag_or_latest() == image.tag_or_latest())
@@ -289,7 +289,7 @@ impl VersionEntryBody {
     }
 }
 
-/// Returns the image with its registry: unchanged if it names one, else below `host`.
+/// Prefixes `image` with `host`, unless the image already names a registry.
 fn with_host(image: &str, host: &str) -> String {
     let names_one = split_host(image).0.is_some();
     if names_one || host.is_empty() { image.to_owned() } else { format!("{}/{image}", host.trim_end_matches('/')) }

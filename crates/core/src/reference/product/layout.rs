@@ -1,4 +1,4 @@
-//! Where the images of a database keep the data unless a setting moves it.
+//! Finds the directory in which a database image stores its data by default.
 
 use std::path::Path;
 
@@ -6,20 +6,22 @@ use super::Product;
 use super::table::{POSTGRESQL, PRODUCTS};
 use crate::reference::ImageRef;
 
-/// The volume of PostgreSQL's official image from version 18 on. Before that, the volume was its subfolder `data`.
+/// The volume of the official PostgreSQL image from version 18 on. Earlier versions declare the subdirectory `data` as
+/// the volume.
 const POSTGRESQL_HOME: &str = "/var/lib/postgresql";
 const FIRST_IN_HOME: u64 = 18;
 
 #[derive(Debug, Default)]
 pub(crate) struct Layout {
-    /// The directories of which the server uses one, the most likely first.
+    /// The directories in which the database may store its data, the most likely first.
     pub directories: Vec<String>,
-    /// The volumes that the image is assumed to declare, because it could not be looked up.
+    /// The volumes that the image is assumed to declare. Only filled in if the image could not be looked up.
     pub volumes: Vec<String>,
 }
 
 impl Product {
-    /// Returns the layout of one of the product's images. `declared` has the image's volumes, if the image was looked up.
+    /// Returns where an image of this product stores its data by default. `declared` lists the image's volumes if the
+    /// image was looked up.
     pub(crate) fn layout(&self, image: &ImageRef, declared: Option<&[String]>) -> Layout {
         let volumes = declared.unwrap_or_default();
         let mut directories: Vec<String> = self.default_directories.iter().map(|path| (*path).to_owned()).collect();
@@ -48,7 +50,8 @@ fn prefer(directories: &mut Vec<String>, matches: impl Fn(&Path) -> bool) {
     }
 }
 
-/// Recognizes a variable or an option that sets the data directory of a known database.
+/// Returns `name` as a static string if it is an environment variable or option that sets a known database's data
+/// directory.
 pub fn directory_setting(name: &str) -> Option<&'static str> {
     PRODUCTS.iter().flat_map(|product| product.directory_settings).copied().find(|known| *known == name)
 }

@@ -1,6 +1,10 @@
-//! Products that keep data: how an image or a mount is recognized as one, and what a new version does to the data.
+//! Known products that store data, such as PostgreSQL: how to recognize one from an image or a mount, and how an
+//! upgrade affects the data.
 //!
-//! All of it is inferred from names, so whatever rests on it is a guess.
+//! Everything here is inferred from names, so any conclusion is a guess.
+//!
+//! Start at [`Product::of_image`]. `table.rs` lists the products, `layout.rs` finds their data directories, and
+//! `release_lines.rs` knows which releases are short-lived or must not be skipped.
 
 mod layout;
 pub(crate) mod release_lines;
@@ -17,50 +21,55 @@ use crate::reference::ImageRef;
 use crate::reference::release::Release;
 use crate::reference::tag::{TagScheme, Version};
 
-/// A program that keeps data between its versions.
+/// A known program, usually a database, whose data has to survive upgrades.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Product {
-    /// The name for people: `PostgreSQL`.
+    /// The display name, such as `PostgreSQL`.
     pub name: &'static str,
-    /// Set if only one server at a time may use a data directory.
+    /// True if only one server at a time may use a data directory.
     pub is_database: bool,
-    /// The words by which the last part of a repository's name is recognized; one with a `/` is the end of a whole path.
+    /// The words that identify the product in the last part of a repository's name. An entry that contains `/` is
+    /// matched against the end of the whole path.
     names: &'static [&'static str],
-    /// The folders by which a mount is recognized as its data. A folder that any program may use, such as `/data`, is left out.
+    /// The mount targets that identify a mount as this product's data. Generic directories such as `/data` are left
+    /// out.
     data_directories: &'static [&'static str],
-    /// The exact directories that its images write to by default, that of the official image first.
+    /// The exact directories that the product's images write to by default. The official image's directory comes first.
     default_directories: &'static [&'static str],
-    /// The options and variables that move the data to another directory, the strongest first.
+    /// The options and environment variables that change the data directory, in order of precedence.
     pub(crate) directory_settings: &'static [&'static str],
-    /// The variables of its images that hold its version, the most reliable first.
+    /// The environment variables that hold the product's version in its images, the most reliable first.
     version_variables: &'static [&'static str],
-    /// The letters before its version in the tag of an image that bundles it: `pg` in `2.17.2-pg16`.
+    /// The prefix of the product's version in the tag of an image that bundles the product: `pg` in `2.17.2-pg16`.
     version_marker: Option<&'static str>,
-    /// The range of the first number of its versions. A number outside is a date, a build or another program's version.
+    /// The plausible major versions. A number outside this range is a date, a build number or another program's
+    /// version.
     majors: RangeInclusive<u64>,
-    /// The change of version that changes the data; `None` if none is known to need care.
+    /// Which upgrades change the product's data. `None` if no upgrade is known to need care.
     pub(crate) data_step: Option<DataStep>,
-    /// The versions that introduced a new format of its dump. A newer server reads all older dumps, and an older one refuses a newer dump.
+    /// The versions that introduced a new format for the product's dump file. A newer server reads all older dumps, but
+    /// an older server refuses a newer dump.
     dump_formats: &'static [[u64; 2]],
-    /// Set if its indexes depend on how the C library sorts text.
+    /// True if the product's indexes depend on how the C library sorts text.
     pub(crate) sorts_by_c_library: bool,
 }
 
-/// The change of version that changes a product's data.
+/// A product's upgrade rules: which version changes affect the data, and how the data is converted.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct DataStep {
-    /// The first major version whose second number leaves the data alone: 10 for PostgreSQL, where 9.5 and 9.6 differ, and
-    /// 16.4 and 16.10 do not.
+    /// The first major version in which a change of the second number does not affect the data. This is 10 for
+    /// PostgreSQL, where 9.5 and 9.6 are incompatible, but 16.4 and 16.10 are compatible.
     minor_is_safe_from: u64,
     pub upgrade: Upgrade,
-    /// The stops that only some versions have to make.
+    /// Intermediate releases that only some upgrade paths must pass through.
     detours: &'static [Detour],
     refusal: Refusal,
-    /// The product's own instructions, as the beginning of a hint.
+    /// The product's own upgrade instructions, worded as the start of a hint.
     pub advice: &'static str,
 }
 
-/// Data of `from` or later has to pass through a release on its way to `to` or later.
+/// A required intermediate release: an upgrade from version `from` or later to version `to` or later must pass through
+/// version `through`.
 #[derive(Debug, PartialEq, Eq)]
 struct Detour {
     from: &'static [u64],
@@ -68,34 +77,38 @@ struct Detour {
     to: &'static [u64],
 }
 
-/// The updates after which the older server refuses the data, as soon as the newer one has started on it.
+/// Which updates cannot be rolled back, because the older server refuses the data once the newer server has started on
+/// it.
 #[derive(Debug, PartialEq, Eq)]
 enum Refusal {
     NotKnown,
     AnyUpdate,
-    /// Another second number within this major version.
+    /// An update to another minor version within this major version cannot be rolled back.
     MinorOf(u64),
-    /// Any but a patch from one of these versions, or from a later one of its series.
+    /// No update can be rolled back, except a patch update from one of these versions or from a later patch of the same
+    /// series.
     ExceptPatchesFrom(&'static [[u64; 3]]),
 }
 
-/// The way in which data gets to a newer release series.
+/// How a product's data is upgraded to a newer release series.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Upgrade {
-    /// The newer server does not start on the old data.
+    /// The data must be migrated first, because the newer server does not start on the old data.
     Migration,
-    /// The newer server converts the data of any older one.
+    /// The newer server converts the data of any older version.
     InPlace,
-    /// Like `InPlace`, but versions are year and month, and those within twelve months share their data.
+    /// Versions are a year and a month. Versions up to twelve months apart share a data format, and beyond that the
+    /// newer server converts the data.
     InPlaceAfterAYear,
-    /// The newer server converts the data of the major version before it.
+    /// The newer server converts only the data of the previous major version.
     InPlaceByMajor,
-    /// The newer server converts the data, unless one of these series is skipped.
+    /// The newer server converts the data, unless the upgrade skips one of these release series.
     InPlaceThrough(&'static [&'static str]),
 }
 
 impl Product {
-    /// Returns the product whose server a repository holds, by its name. Tools for a product are none.
+    /// Recognizes the product that an image runs from the repository's name. `None` for a tool such as
+    /// `postgres-backup`.
     pub fn of_image(image: &ImageRef) -> Option<&'static Self> {
         if is_tool(image) {
             return None;
@@ -105,13 +118,14 @@ impl Product {
             if name.contains('/') {
                 return format!("/{}", image.path).ends_with(&format!("/{name}"));
             }
-            // `mypostgres` is a server; a short name ends too many other words, such as `phpredis`.
+            // Only long names match as a suffix: `mypostgres` runs PostgreSQL, but `phpredis` does not run Redis.
             words.iter().any(|word| word == name || (name.len() > 5 && word.ends_with(name)))
         };
         PRODUCTS.iter().find(|product| product.names.iter().any(is_named))
     }
 
-    /// Returns each product that keeps its data in a folder of a container, or in a parent of it: a fork keeps the folder of its origin.
+    /// Iterates over the products whose data directory is `mount_target` or a parent of `mount_target`. Several
+    /// products can match, because a fork keeps the directory of the original.
     pub(crate) fn all_of_data_directory(mount_target: &str) -> impl Iterator<Item = &'static Self> {
         PRODUCTS.iter().filter(move |product| product.keeps_data_in(mount_target))
     }
@@ -120,12 +134,13 @@ impl Product {
         PRODUCTS.iter().find(|product| product.name == name)
     }
 
-    /// Returns PostgreSQL, for a service that its labels make one.
+    /// Returns the entry for PostgreSQL, for services that are identified as PostgreSQL by their labels.
     pub(crate) fn postgresql() -> &'static Self {
         &POSTGRESQL
     }
 
-    /// True if `old` refuses the data once `new` has started on it.
+    /// True if the update cannot be rolled back, because version `old` refuses the data once version `new` has started
+    /// on it.
     pub(crate) fn is_one_way(&self, old: &Version, new: &Version) -> bool {
         // A tag such as `7` may stand for any minor version, so only the major versions on both sides are certain.
         let series =
@@ -135,7 +150,8 @@ impl Product {
         has_new_dump || self.data_step.as_ref().is_some_and(|step| step.is_one_way(old, new))
     }
 
-    /// True if only the format of its dump depends on its version. Without a volume, such a product is a cache.
+    /// True if the version affects only the format of the product's dump file, as with Redis. Without a volume, such a
+    /// product is a cache.
     pub(crate) fn has_dump_formats(&self) -> bool {
         !self.dump_formats.is_empty()
     }
@@ -145,16 +161,17 @@ impl Product {
         rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 
-    /// Returns the product's version according to the variables of an image.
+    /// Reads the product's version from an image's environment variables.
     pub(crate) fn configured_version(&self, variables: &BTreeMap<String, String>) -> Option<Version> {
         let names = self.version_variables.iter().chain([&BITNAMI_VERSION]);
         let versions = names.filter_map(|name| Some(Version::at_start(variables.get(*name)?)?.0));
-        // `PG_MAJOR` says 16, and `PG_VERSION` adds the 4.
+        // Prefer the more precise version: `PG_MAJOR` is 16 where `PG_VERSION` is 16.4.
         let more_exact = |known: Version, next: Version| if next.has_prefix(&known) { next } else { known };
         versions.filter(|version| self.majors.contains(&version.major())).reduce(more_exact)
     }
 
-    /// Returns the product's version according to an image's tag, else its name (`spilo-16`), else its label.
+    /// Reads the product's version from the image's tag, or else from the image's name (`spilo-16`), or else from the
+    /// version `label`.
     pub(crate) fn named_version(&self, image: &ImageRef, label: Option<&str>) -> Option<Version> {
         let tag = image.tag.as_deref().unwrap_or_default();
         let marked = tag.split(['-', '_']).find_map(|word| Version::parse(word.strip_prefix(self.version_marker?)?));
@@ -169,41 +186,43 @@ impl Product {
     }
 }
 
-/// Returns how many PostgreSQL majors before its own an image can run. Spilo runs the one that wrote the data
-/// (zalando/spilo, `PGOLDVERSIONS` in its Dockerfile).
+/// Returns how many earlier PostgreSQL major versions an image can also run. Spilo runs whichever version wrote the
+/// data (see `PGOLDVERSIONS` in the Dockerfile of zalando/spilo).
 pub(crate) fn earlier_majors_in(image: &ImageRef) -> u64 {
     if name_words(image).any(|word| word == "spilo") { 4 } else { 0 }
 }
 
-/// Returns whether the name of an image is that of a tool for a product, such as `postgres-backup`.
+/// True if the image's name suggests a tool for a product, such as `postgres-backup`, instead of the product itself.
 pub(crate) fn is_tool(image: &ImageRef) -> bool {
     plain_words(image).any(|word| TOOLS.contains(&word))
 }
 
-/// Returns the words of a repository's name without their version numbers: `postgres` of `postgres16`.
+/// Iterates over the words of a repository's name with trailing digits removed, so `postgres16` gives `postgres`.
 fn plain_words(image: &ImageRef) -> impl Iterator<Item = &str> {
     name_words(image).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit()))
 }
 
-/// Returns the words of the last part of a repository's name.
+/// Splits the last part of a repository's path into words at `-`, `_` and `.`.
 fn name_words(image: &ImageRef) -> impl Iterator<Item = &str> {
     image.path.rsplit('/').next().unwrap_or_default().split(['-', '_', '.'])
 }
 
 /// The label that holds an image's version (OCI image-spec, annotations).
 pub(crate) const VERSION_LABEL: &str = "org.opencontainers.image.version";
-/// The variable with the product's version in each of Bitnami's images. In other images it may hold anything.
+/// The environment variable that holds the product's version in every Bitnami image. In other images the variable may
+/// hold anything.
 const BITNAMI_VERSION: &str = "APP_VERSION";
 const BITNAMI_NAME: &str = "BITNAMI_APP_NAME";
 
-/// Returns whether a variable of an image holds the version of a known product; `all` are the names of its variables.
+/// True if the environment variable `name` holds the version of a known product. `all` lists the names of all
+/// environment variables of the image.
 pub fn is_version_variable(name: &str, all: &[String]) -> bool {
     PRODUCTS.iter().any(|product| product.version_variables.contains(&name))
         || (name == BITNAMI_VERSION && all.iter().any(|other| other == BITNAMI_NAME))
 }
 
-/// Returns the version numbers in those entries of an image's environment (`NAME=value`) that hold a product's version, by
-/// name. Nothing else of a value is kept; a value without a version becomes empty.
+/// Extracts product versions from an image's environment (`NAME=value` entries), keyed by variable name. Only the
+/// version number of each value is kept, and a value without a version becomes empty.
 pub fn version_numbers(entries: &[String], names: &[String]) -> BTreeMap<String, String> {
     let entries = entries.iter().map(|entry| entry.split_once('=').unwrap_or((entry, "")));
     let numbers = |value: &str| {
@@ -216,17 +235,18 @@ pub fn version_numbers(entries: &[String], names: &[String]) -> BTreeMap<String,
 }
 
 impl DataStep {
-    /// Returns the part of a version that decides about the data: 16 of PostgreSQL 16.4, 8.0 of `MySQL` 8.0.39.
+    /// Returns the part of a version that determines the data format: 16 for PostgreSQL 16.4, or 8.0 for `MySQL`
+    /// 8.0.39.
     pub fn series(&self, version: &Version) -> Version {
         version.first(self.numbers(version))
     }
 
-    /// Returns whether a version has all the numbers that decide about the data; `mysql:8` does not.
+    /// True if the version is precise enough to determine the data format. The version in `mysql:8` is not.
     pub(crate) fn is_decided_by(&self, version: &Version) -> bool {
         version.numbers().len() >= if self.refusal == Refusal::NotKnown { self.numbers(version) } else { 3 }
     }
 
-    /// Returns whether the data has to be converted or migrated between two versions.
+    /// True if the data must be converted or migrated between the two versions.
     pub(crate) fn separates(&self, one: &Version, other: &Version) -> bool {
         if self.upgrade == Upgrade::InPlaceAfterAYear {
             let months =
@@ -236,7 +256,8 @@ impl DataStep {
         self.series(one).compare(&self.series(other)).is_ne()
     }
 
-    /// Returns whether `old` refuses the data once `new` has started on it.
+    /// True if the update cannot be rolled back, because version `old` refuses the data once version `new` has started
+    /// on it.
     fn is_one_way(&self, old: &Version, new: &Version) -> bool {
         // A server that is too new for the data does not touch it.
         if old.compare(new).is_ge() || self.skipped(old, new).is_some() {
@@ -258,7 +279,7 @@ impl DataStep {
         if version.major() < self.minor_is_safe_from { 2 } else { 1 }
     }
 
-    /// Returns the first series between two that the data has to pass through, if any.
+    /// Returns the first required release series that a direct upgrade from `old` to `new` would skip.
     pub fn skipped(&self, old: &Version, new: &Version) -> Option<Version> {
         let is_between = |stop: &Version| (old.compare(stop), stop.compare(new)) == (Ordering::Less, Ordering::Less);
         for detour in self.detours {

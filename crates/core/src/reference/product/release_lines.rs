@@ -1,23 +1,24 @@
-//! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
+//! The release policies of known products, which decide whether an update is worth offering. Some release lines are
+//! short-lived, and some must not be skipped.
 
 use super::Product;
 use crate::reference::ImageRef;
 use crate::reference::tag::Version;
 
-/// What the numbers of an image's version mean.
+/// The release policy that applies to an image: which versions are short-lived, and which must not be skipped.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReleaseLines {
     name: Option<Named>,
-    /// The product whose version the tag begins with.
+    /// The known product whose version is at the start of the image's tag, if any.
     product: Option<&'static Product>,
 }
 
-/// A product without data of its own whose releases follow a policy.
+/// The release policies of products that are not in the table of `Product`s.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Named {
-    /// Odd second numbers are short-lived.
+    /// Releases with an odd minor version are short-lived.
     EvenMinors,
-    /// Odd first numbers are.
+    /// Releases with an odd major version are short-lived.
     EvenMajors,
     Java,
     Ubuntu,
@@ -25,7 +26,7 @@ enum Named {
     GitLab,
 }
 
-/// By the last part of the repository's name.
+/// The release policy of each known image, by the last part of the repository's name.
 const NAMED: [(&[&str], Named); 6] = [
     (&["nginx", "nginx-unprivileged", "haproxy"], Named::EvenMinors),
     (&["node"], Named::EvenMajors),
@@ -55,7 +56,7 @@ const OLD_GITLAB_STOPS: [[u64; 2]; 15] = [
 ];
 
 impl ReleaseLines {
-    /// Returns the policy of an image whose tag begins with this version.
+    /// Returns the release policy for `image`, whose tag starts with `version`.
     pub fn of(image: &ImageRef, version: &Version) -> Self {
         let last = image.path.rsplit('/').next().unwrap_or_default();
         let is_its =
@@ -66,12 +67,12 @@ impl ReleaseLines {
         }
     }
 
-    /// Returns whether the numbers are a known product's version, also if they look like a year.
+    /// True if the tag's numbers are a known product's version, even if the numbers look like a year.
     pub fn is_version(self) -> bool {
         self.product.is_some()
     }
 
-    /// Returns whether the second number counts fixes, as in PostgreSQL 16.4.
+    /// True if the second number of a version counts bug-fix releases, as in PostgreSQL 16.4.
     pub(crate) fn second_is_fix(self, major: u64) -> bool {
         let from =
             self.product.and_then(|product| product.data_step.as_ref()).map_or(0, |step| step.minor_is_safe_from);
@@ -89,7 +90,7 @@ impl ReleaseLines {
         }
     }
 
-    /// Returns the first required stop that an update of GitLab leaves out.
+    /// Returns the first required upgrade stop that an update of GitLab from `old` to `new` would skip.
     pub(crate) fn skipped_gitlab_stop(self, old: &[u64], new: &[u64]) -> Option<Version> {
         let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) else {
             return None;
@@ -101,13 +102,14 @@ impl ReleaseLines {
         stops.find(|stop| [*major, *minor] < *stop && *stop < [*new_major, *new_minor]).map(|stop| Version::of(&stop))
     }
 
-    /// Returns whether an update leaves out a release that it has to pass through.
+    /// True if an update from `old` to `new` would skip a required intermediate release.
     pub(crate) fn skips(self, old: &[u64], new: &[u64]) -> bool {
         if self.skipped_gitlab_stop(old, new).is_some() {
             return true;
         }
         let Some(step) = self.product.and_then(|product| product.data_step.as_ref()) else { return false };
-        // A stop within the present major is offered beside the next major, as its `minor`.
+        // Ignore stops within the current major version. Those are offered as the `minor` update, next to the major
+        // update.
         let from = match (old, new) {
             ([major, ..], [new_major, ..]) if major != new_major => Version::of(&[*major, u64::MAX]),
             _ => Version::of(old),
@@ -116,13 +118,13 @@ impl ReleaseLines {
     }
 }
 
-/// Returns the versions of a product in an image's tag and in another one.
+/// Returns the product's version in `image`, and the version that the image would have with `tag`.
 fn versions(product: &Product, image: &ImageRef, tag: &str) -> [Option<Version>; 2] {
     let other = ImageRef { tag: Some(tag.to_owned()), ..image.clone() };
     [image, &other].map(|image| product.named_version(image, None))
 }
 
-/// Returns whether another tag of an image's repository names a version that changes the data.
+/// True if switching `image` to `tag` would require the product's data to be converted or migrated.
 pub(crate) fn changes_data(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
     product.data_step.as_ref().is_some_and(|step| match versions(product, image, tag) {
         [Some(old), Some(new)] => step.separates(&old, &new),
@@ -130,7 +132,7 @@ pub(crate) fn changes_data(product: &'static Product, image: &ImageRef, tag: &st
     })
 }
 
-/// Returns whether an image refuses its data after an update to another tag of its repository.
+/// True if an update of `image` to `tag` cannot be rolled back, because the old version would refuse the data.
 pub(crate) fn is_one_way(product: &'static Product, image: &ImageRef, tag: &str) -> bool {
     matches!(versions(product, image, tag), [Some(old), Some(new)] if product.is_one_way(&old, &new))
 }

@@ -1,9 +1,11 @@
-//! The known products. Folders and variables are those of the products' official images, and of Bitnami's.
-//! `docs/reference/upgrade-rules.md` names the source of each rule.
+//! The table of known products.
+//!
+//! The directories and environment variables are those of the products' official images and of Bitnami's images.
+//! `docs/reference/upgrade-rules.md` gives the source of each rule.
 
 use super::{DataStep, Detour, Product, Refusal, Upgrade};
 
-/// A database of which only the names and folders are known.
+/// The defaults for an entry in the table: a database without any upgrade rules.
 const DATABASE: Product = Product {
     name: "",
     is_database: true,
@@ -79,7 +81,8 @@ pub(super) const POSTGRESQL: Product = Product {
     ..DATABASE
 };
 
-/// The first match counts: `percona-server-mongodb` is not the `percona` of a later row.
+/// All known products. The first match wins, so `percona-server-mongodb` matches MongoDB and not the `percona` of a
+/// later entry.
 pub(super) static PRODUCTS: &[Product] = &[
     POSTGRESQL,
     Product {
@@ -318,7 +321,7 @@ pub(super) static PRODUCTS: &[Product] = &[
     },
 ];
 
-/// Words that make a name with a product in it that of a tool for the product, or of a program that uses it.
+/// Words that mark an image as a tool or client for a product instead of the product itself, as in `postgres-exporter`.
 #[rustfmt::skip]
 pub(super) const TOOLS: &[&str] = &[
     // Monitoring.

@@ -1,4 +1,7 @@
-//! Passwords in a line of a log. Unlike a command it is mostly prose, in which `key` or `token` announces nothing.
+//! Finds passwords in a log line.
+//!
+//! Unlike a command, a log line is mostly prose, in which a word such as `key` or `token` is usually not followed by a
+//! secret.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -7,10 +10,10 @@ use regex::Regex;
 
 use super::{CLIENTS, LOGINS, NAME, replace_passwords};
 
-/// Names that errors also use as ordinary words.
+/// Names for secrets that error messages also use as ordinary words.
 const NOUNS: [&str; 9] =
     ["key", "token", "auth", "authorization", "bearer", "cookie", "pass", "credential", "credentials"];
-/// Values that only say whether there is one.
+/// Values that only say whether a secret is set, and are not secrets themselves.
 const NO_VALUE: [&str; 14] = [
     "true",
     "false",
@@ -27,15 +30,16 @@ const NO_VALUE: [&str; 14] = [
     "empty",
     "unset",
 ];
-/// Words with which an error says why a secret was not accepted: `invalid password: expired`.
+/// Words that explain why a secret was rejected, as in `invalid password: expired`.
 const REASONS: [&str; 9] =
     ["expired", "invalid", "revoked", "malformed", "incorrect", "denied", "forbidden", "unauthorized", "timeout"];
-/// The ends of the names of variables that only say something about a secret.
+/// Suffixes of variable names that describe a secret without holding it, as in `PASSWORD_FILE`.
 const ABOUT_SECRET: &str =
     "file|path|dir|url|uri|host|port|user|username|name|id|type|method|mode|ttl|length|header|prefix|enabled";
 
 struct Patterns {
-    /// A name, how it is joined to its value, and that value with or without quotes.
+    /// Matches an assignment such as `password="x"`, and captures the name, the separator and the value. Quotes are
+    /// optional.
     assignment: Regex,
     option: Regex,
     scheme: Regex,
@@ -43,7 +47,7 @@ struct Patterns {
     secret_name: Regex,
     about_secret: Regex,
     word: Regex,
-    /// The prefixes by which providers mark their keys.
+    /// Matches the prefixes that providers put on their API keys, such as `ghp_`.
     marked_key: Regex,
 }
 
@@ -68,7 +72,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
     })
 });
 
-/// Returns whether a text reads as words, numbers and punctuation.
+/// True if `text` looks like ordinary words, short numbers and punctuation instead of a random secret.
 pub(crate) fn is_plain(text: &str) -> bool {
     text.split(|c: char| !c.is_alphanumeric()).all(|word| {
         let rest = || word.chars().skip(1);
@@ -78,7 +82,7 @@ pub(crate) fn is_plain(text: &str) -> bool {
     })
 }
 
-/// Returns whether a value only says where a secret is, or whether there is one.
+/// True if `value` only says where a secret is stored, or whether a secret is set.
 fn is_no_secret(value: &str) -> bool {
     let is_path = value.starts_with('/') && !value.contains(['+', '=']) && !value.contains(char::is_uppercase);
     let is_reference = value.strip_prefix('$').is_some_and(|name| name.starts_with(['{', '(']) || is_plain(name));
@@ -89,7 +93,7 @@ fn is_no_secret(value: &str) -> bool {
         || NO_VALUE.contains(&&*value.to_lowercase())
 }
 
-/// Returns whether the name of a variable suggests that its value is a secret.
+/// True if a variable's name suggests a secret and the value could be one.
 pub(crate) fn is_secret_name(name: &str, value: &str) -> bool {
     suggests_secret(name) && may_be_secret(value)
 }
@@ -105,7 +109,8 @@ pub(crate) fn may_be_secret(value: &str) -> bool {
     !is_no_secret(value) && !is_number
 }
 
-/// Returns the password in `scheme://user:password@host` or `host=db password=…`. The first list needs this, so it uses no pattern.
+/// Returns the password in a connection string such as `scheme://user:password@host` or `host=db password=…`. This runs
+/// before the first service list is shown, so it avoids compiling regular expressions.
 pub(crate) fn password_of_connection(value: &str) -> Option<&str> {
     const FIELD: &str = "password=";
     if let Some(at) = value.to_ascii_lowercase().find(FIELD) {
@@ -115,7 +120,8 @@ pub(crate) fn password_of_connection(value: &str) -> Option<&str> {
     Some(login.split_once(':')?.1)
 }
 
-/// Iterates over the words that look like keys: digits and both cases change as often as they do in random text.
+/// Finds the words in `text` that look like API keys. Such a word has a known prefix, or switches between digits, upper
+/// case and lower case as often as random text does.
 pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
     let is_random = |word: &str| {
         let classes: Vec<_> = word.chars().map(|c| (c.is_ascii_digit(), c.is_ascii_uppercase())).collect();
@@ -131,8 +137,8 @@ pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
-/// Returns whether the value in `name: value` is the reason for an error, or the name of a missing secret.
-/// `before` is the line up to that name.
+/// True if the value in `name: value` is the reason for an error or the name of a missing secret, and so should stay
+/// visible. `before` is the part of the line before `name`.
 fn is_point_of_error(before: &str, name: &str, value: &str) -> bool {
     let (value, before) = (value.trim_end_matches(['.', ':']), before.to_lowercase());
     let is_exception = NOUNS.contains(&name)
@@ -142,12 +148,12 @@ fn is_point_of_error(before: &str, name: &str, value: &str) -> bool {
     REASONS.contains(&&*value.to_lowercase()) || is_exception || (is_missing && is_plain(value))
 }
 
-/// Finds the passwords, tokens and keys in a line.
+/// Returns the byte ranges of the passwords, tokens and keys in a log line.
 pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
     let Some(patterns) = PATTERNS.as_ref() else { return std::iter::once(0..line.len()).collect() };
     let groups = |pattern: &'static Regex| pattern.captures_iter(line).filter_map(|found| found.get(1));
     let mut places: Vec<Range<usize>> = keys_in(line).collect();
-    // In `http://host:8080/users/a@b`, it is a port and a path.
+    // In `http://host:8080/users/a@b`, the text that looks like a password is a port and a path.
     let is_port = |text: &str| text.split_once('/').is_some_and(|(port, _)| port.parse::<u16>().is_ok());
     places.extend(patterns.logins.iter().flat_map(groups).filter(|it| !is_port(it.as_str())).map(|it| it.range()));
     places.extend(groups(&patterns.option).filter(|it| !is_no_secret(it.as_str())).map(|it| it.range()));
@@ -168,7 +174,7 @@ pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
             places.push(value.range());
         }
     }
-    // A shell's trace shows the commands of clients, with their short options.
+    // A shell trace logs the command lines of clients, which may include short password options.
     if CLIENTS.iter().flat_map(|(names, _)| *names).any(|name| line.contains(name)) && line.contains(" -") {
         replace_passwords(&line.split(' ').map(str::to_owned).collect::<Vec<_>>(), &mut |password| {
             places.extend(line.find(password).filter(|_| !is_plain(password)).map(|at| at..at + password.len()));

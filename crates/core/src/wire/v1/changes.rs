@@ -1,4 +1,4 @@
-//! The output of the verbs that change something.
+//! The `--json` output of the commands that change a swarm.
 
 use std::collections::BTreeMap;
 
@@ -13,19 +13,19 @@ use crate::text::{Hint, Problem};
 use crate::time::Time;
 use crate::wire::without_spec_hashes;
 
-/// How a change has ended.
+/// The `--json` output of a command that applied a change: the plan, the outcome, and the details of each step.
 #[derive(Clone, Debug, Serialize)]
 pub struct ChangeOutput<'a> {
     pub plan: Value,
     pub outcome: &'static str,
-    /// The state of each step.
+    /// The state of each step, in the order of the plan.
     pub units: Vec<&'static str>,
     pub checked: Vec<StepCheck<'a>>,
     pub failures: Vec<StepFailure<'a>>,
     pub notes: Vec<StepNote<'a>>,
-    /// The phases of each step's last direction.
+    /// The phases that each step went through in its latest direction, either forward or rolling back.
     pub steps: Vec<StepTime<'a>>,
-    /// How the canary of a held change compares.
+    /// For a held change, how the canary's tasks compare with the old tasks.
     pub comparison: Option<&'a Comparison>,
     pub repairs: Vec<RepairEntry<'a>>,
     pub broken: Vec<BrokenEntry<'a>>,
@@ -33,41 +33,40 @@ pub struct ChangeOutput<'a> {
     pub deploy: Option<DeployOutput<'a>>,
 }
 
-/// What only a deploy adds.
+/// The fields that only `pinnace deploy` adds to a [`ChangeOutput`].
 #[derive(Clone, Debug, Serialize)]
 pub struct DeployOutput<'a> {
     pub created: &'a [String],
-    /// What runs now; null if the swarm cannot be read.
+    /// A description of what is running after the deploy. `null` if the swarm cannot be read.
     pub now: Option<&'a str>,
     pub new_errors: Vec<NewErrorEntry>,
 }
 
-/// What was checked before a step was done.
+/// A check that was made before a step counted as done.
 #[derive(Clone, Debug, Serialize)]
 pub struct StepCheck<'a> {
     pub service: &'a str,
     pub text: &'a str,
 }
 
-/// Why a step has failed.
+/// The reason why a step failed, with a hint and any diagnosis.
 #[derive(Clone, Debug, Serialize)]
 pub struct StepFailure<'a> {
     pub service: &'a str,
     pub why: &'a str,
     pub hint: &'a Hint,
     pub diagnosis: Option<&'a Diagnosis>,
-    /// The end of the log of a new task.
+    /// The last log lines of one of the step's new tasks.
     pub output: Vec<&'a str>,
 }
 
-/// What else is to be said of a step.
 #[derive(Clone, Debug, Serialize)]
 pub struct StepNote<'a> {
     pub service: &'a str,
     pub note: &'a str,
 }
 
-/// A phase of a step.
+/// The start time and duration of one phase of a step, such as `update` or `settle`.
 #[derive(Clone, Debug, Serialize)]
 pub struct StepTime<'a> {
     pub service: &'a str,
@@ -80,7 +79,7 @@ pub struct StepTime<'a> {
 #[derive(Clone, Debug, Serialize)]
 pub struct BrokenEntry<'a> {
     pub service: &'a str,
-    /// `crashes`, `errors` or `refusals`.
+    /// How the service was harmed: `crashes`, `errors` or `refusals`.
     pub kind: &'static str,
     pub text: String,
 }
@@ -96,7 +95,7 @@ impl<'a> BrokenEntry<'a> {
     }
 }
 
-/// What became of the trouble that a service had before a change.
+/// Whether a change helped a service that was already failing before the change.
 #[derive(Clone, Debug, Serialize)]
 pub struct RepairEntry<'a> {
     pub service: &'a str,
@@ -104,7 +103,7 @@ pub struct RepairEntry<'a> {
     pub text: &'a str,
 }
 
-/// An error that the new tasks log; its fields are those of [`NewError`].
+/// An error that a service's new tasks log. See [`NewError`] for the meaning of the fields.
 #[derive(Clone, Debug, Serialize)]
 pub struct NewErrorEntry {
     pub service: String,
@@ -116,7 +115,7 @@ pub struct NewErrorEntry {
     pub job: Option<String>,
 }
 
-/// A plan that was not applied.
+/// The `--json` output of a command whose plan was not applied.
 #[derive(Clone, Debug, Serialize)]
 pub struct UnstartedOutput {
     pub plan: Value,
@@ -132,7 +131,7 @@ pub struct EndedChangeOutput<'a> {
     pub state: &'static str,
 }
 
-/// The output of `pinnace resume` without a choice.
+/// The output of `pinnace resume` if no option says how to proceed. Lists the available choices.
 #[derive(Clone, Debug, Serialize)]
 pub struct ResumeOffer<'a> {
     pub change: &'a ChangeId,
@@ -141,7 +140,8 @@ pub struct ResumeOffer<'a> {
     pub choices: Vec<Choice>,
 }
 
-/// The same for an update that Docker has paused.
+/// The output of `pinnace resume` for an update that Docker has paused, if no option says how to proceed. Lists the
+/// available choices.
 #[derive(Clone, Debug, Serialize)]
 pub struct UpdateOffer<'a> {
     pub service: &'a str,
@@ -149,7 +149,7 @@ pub struct UpdateOffer<'a> {
     pub choices: Vec<Choice>,
 }
 
-/// An option of `pinnace resume`, and what it would do.
+/// An option that `pinnace resume` offers, and the effect that the option would have.
 #[derive(Clone, Debug, Serialize)]
 pub struct Choice {
     pub option: String,
@@ -157,7 +157,8 @@ pub struct Choice {
 }
 
 impl<'a> ChangeOutput<'a> {
-    /// `diagnoses` are by the names of the services that failed.
+    /// Builds the output from a change's plan and progress. `diagnoses` pairs the name of each failed service with its
+    /// diagnosis.
     pub fn new(
         plan: &'a Plan,
         progress: &'a Progress,
@@ -205,7 +206,7 @@ impl<'a> ChangeOutput<'a> {
 }
 
 impl NewErrorEntry {
-    /// `effects` are by the names of their services.
+    /// Collects the new errors of all services. `effects` is keyed by service name.
     pub fn all(effects: &BTreeMap<String, ServiceEffect>) -> Vec<Self> {
         let errors = effects.iter().filter_map(|(service, effect)| {
             let NewError { text, count, is_compared, requests, job, .. } = effect.new_error.clone()?;

@@ -10,77 +10,74 @@ use crate::time::Time;
 /// The output of `pinnace where --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhereOutput {
-    /// What was searched for.
+    /// The search term that was given to `pinnace where`.
     pub subject: String,
     /// The clusters, in the order in which they were named.
     pub clusters: Vec<SearchedCluster>,
 }
 
-/// A cluster in [`WhereOutput`].
+/// The search results for one cluster, in [`WhereOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchedCluster {
-    /// The name of the cluster.
     pub cluster: String,
-    /// The services that have the image or had it, those that run it first.
+    /// The services that have or had the image. Services that are running the image come first.
     pub found: Vec<FoundImage>,
-    /// The images of which it is not known whether they are the searched one.
+    /// The images that may or may not match the search, because they could not be compared.
     pub undecided: Vec<UndecidedServiceImage>,
-    /// The reason why earlier images and their authors are not completely known; absent if they are.
+    /// The reason why the history of earlier images and their authors is incomplete. Absent if the history is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap: Option<String>,
-    /// The reason why the cluster did not answer; absent if it did.
+    /// The reason why the cluster did not respond. Absent if the cluster responded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// What to do about it.
+    /// Advice on how to resolve `error`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
 }
 
-/// A service with the image in [`SearchedCluster`].
+/// A service that has or had the searched image, in [`SearchedCluster`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FoundImage {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The service's name.
     pub service: String,
-    /// The image reference.
     pub image: String,
     /// The digest in the image reference; `null` if it has only a tag.
     pub digest: Option<Digest>,
-    /// `running`, `not-running`, or `earlier`: only a rollback brings it back.
+    /// The image's state in the service: `running`, `not-running` or `earlier`. An `earlier` image would only come back
+    /// with a rollback.
     pub state: String,
-    /// The host names of the nodes that run it, or are known to have run it.
+    /// The host names of the nodes that run the image, or are known to have run the image.
     pub nodes: Vec<String>,
-    /// The time since which the service has the image; if `earlier`, the time at which it last had it.
+    /// When the service got the image. If `state` is `earlier`, when the service last had the image.
     pub since: Option<Time>,
-    /// Set if the service may have the image for longer than that.
+    /// True if the service may have had the image since before the time in `since`.
     pub is_least: bool,
-    /// The operator or client that brought it; `null` if that is not known.
+    /// The operator or client that deployed the image. `null` if unknown.
     pub by: Option<String>,
-    /// The id of the change that brought it.
+    /// The id of the change that deployed the image.
     pub change: Option<ChangeId>,
-    /// Whether its tag names a newer build now: `yes`, `no` or `unknown`.
+    /// Whether the image's tag points to a newer build by now: `yes`, `no` or `unknown`.
     pub newer_build: String,
-    /// The reason why that is unknown.
+    /// The reason why `newer_build` is `unknown`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newer_build_unknown: Option<String>,
-    /// The reason why the image matches, if its name does not say it: its base image, or the package with its version.
+    /// Why the image matches the search if the image's name does not show it: the base image, or a package and its
+    /// version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }
 
-/// An image in [`SearchedCluster`] that could not be compared.
+/// A service's image that could not be compared with the search term, in [`SearchedCluster`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UndecidedServiceImage {
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The service's name.
     pub service: String,
-    /// The image reference.
     pub image: String,
-    /// Set if the service had the image earlier, and has another one now.
+    /// True if the service had this image earlier and has since changed to another image.
     pub is_earlier: bool,
-    /// The reason why it could not be compared.
+    /// The reason why the image could not be compared with the search term.
     pub reason: String,
 }
 

@@ -1,4 +1,4 @@
-//! The output of `pinnace outdated`, and of the lists of images and tags.
+//! The `--json` output of `pinnace outdated`, `keep`, `prune` and `inspect --tags`.
 
 use serde::Serialize;
 
@@ -15,19 +15,19 @@ pub struct OutdatedOutput<'a> {
     pub services: Vec<OutdatedEntry<'a>>,
 }
 
-/// What is newer than the image of a service.
+/// The updates that are available for one service's image.
 #[derive(Clone, Debug, Serialize)]
 pub struct OutdatedEntry<'a> {
     pub name: &'a str,
     pub group: Option<GroupKey>,
     pub image: &'a str,
-    /// Whether its tag names another image now; null if that is not known.
+    /// True if the registry has a new digest for the image's tag. `null` if unknown.
     pub moved: Option<bool>,
     pub patch: Option<&'a str>,
     pub minor: Option<&'a str>,
     pub major: Option<&'a str>,
     pub offers: Vec<OfferEntry<'a>>,
-    /// Why newer versions are not known.
+    /// The reason why pinnace could not determine whether newer versions exist.
     pub unknown: Option<&'a str>,
     pub notes: Vec<&'a String>,
     pub built: Option<Time>,
@@ -35,11 +35,11 @@ pub struct OutdatedEntry<'a> {
     pub base_outdated: Option<bool>,
 }
 
-/// A newer image.
+/// A newer image that a service can be updated to.
 #[derive(Clone, Debug, Serialize)]
 pub struct OfferEntry<'a> {
     pub level: Level,
-    /// The versions behind a moving tag, as far as they are known.
+    /// For a moving tag, the old and new versions behind the tag, if known.
     pub versions: Option<&'a crate::plan::TagVersions>,
     pub image: &'a str,
     pub built: Option<Time>,
@@ -47,7 +47,7 @@ pub struct OfferEntry<'a> {
     pub changes_data: bool,
 }
 
-/// The tags of a repository.
+/// The output of `pinnace inspect REPO --tags --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct TagsOutput<'a> {
     pub repository: &'a str,
@@ -55,24 +55,24 @@ pub struct TagsOutput<'a> {
     pub is_complete: bool,
 }
 
-/// An image of a repository.
+/// One image in [`TagsOutput`], with all tags that point to the image.
 #[derive(Clone, Debug, Serialize)]
 pub struct TagEntry<'a> {
     pub tag: &'a str,
     pub created: Option<Time>,
     pub digest: Option<&'a Digest>,
-    /// Its other tags.
+    /// The other tags that point to the same image.
     pub also: &'a [String],
 }
 
-/// The images that a clean-up has to spare.
+/// The output of `pinnace keep --json`: the images that a cleanup must not delete.
 #[derive(Clone, Debug, Serialize)]
 pub struct KeepOutput<'a> {
     pub images: Vec<KeptImage<'a>>,
     pub is_complete: bool,
 }
 
-/// One of those.
+/// An image that a cleanup must not delete, with the reasons why the image is needed.
 #[derive(Clone, Debug, Serialize)]
 pub struct KeptImage<'a> {
     pub image: &'a str,
@@ -80,29 +80,29 @@ pub struct KeptImage<'a> {
     pub need: &'a NeededImage,
 }
 
-/// The plan of `pinnace prune`, and what became of it.
+/// The output of `pinnace prune --json`: the old images on each node, and whether they were removed.
 #[derive(Clone, Debug, Serialize)]
 pub struct PruneOutput<'a> {
     pub cluster: &'a str,
     pub nodes: &'a [PrunedNode],
 }
 
-/// The old images of one node.
+/// The old images that `pinnace prune` found on one node.
 #[derive(Clone, Debug, Serialize)]
 pub struct PrunedNode {
     pub node: String,
-    /// Why its images were not read.
+    /// The reason why the node's images could not be listed.
     pub unreached: Option<String>,
     pub images: Vec<PrunedImage>,
 }
 
-/// An old image, and whether it is gone.
+/// An old image on a node, and whether `pinnace prune` removed the image.
 #[derive(Clone, Debug, Serialize)]
 pub struct PrunedImage {
     #[serde(flatten)]
     pub image: crate::report::old_images::NodeImage,
     pub is_removed: bool,
-    /// Why the engine did not remove it.
+    /// The reason why the Docker Engine did not remove the image.
     pub error: Option<String>,
 }
 

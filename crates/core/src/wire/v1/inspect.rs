@@ -9,42 +9,42 @@ use crate::image::registry::{FileEntry, ImageConfig, ImageLayer};
 use crate::reference::{Digest, Platform};
 use crate::time::Time;
 
-/// Information about an image reference.
+/// The output of `pinnace inspect --json` for one image.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageInspectOutput {
     /// The reference as given on the command line.
     pub image: String,
     /// The digest that the reference resolves to: of the index, or of the image manifest if there is no index.
     pub digest: Digest,
-    /// The media type of that index or manifest.
+    /// The media type of the index or manifest that `digest` identifies.
     pub media_type: String,
-    /// The images for each platform; a single entry without an index.
+    /// The image of each platform. An image without an index has a single entry.
     pub platforms: Vec<InspectPlatformImage>,
-    /// The kinds of the other entries of the index, such as `attestation-manifest`.
+    /// The kinds of the index entries that are not images, such as `attestation-manifest`.
     pub others: Vec<String>,
     /// The platform that `created`, `layers`, `config` and `files` belong to.
     pub platform: Option<Platform>,
-    /// The build time; `null` if the image does not name it.
+    /// The build time. `null` if the image does not record one.
     pub created: Option<Time>,
-    /// The annotations of index and image; on conflict the image's value counts.
+    /// The annotations of the index and of the image's manifest. The manifest's values take precedence.
     pub annotations: BTreeMap<String, String>,
     /// The layers, the lowest first.
     pub layers: Vec<ImageLayer>,
     /// The image configuration, without the values of environment variables.
     pub config: ImageConfig,
-    /// The state of the image compared with its base image.
+    /// Whether the image was built on the current build of its base image.
     pub base: InspectBase,
     /// The result of the contract check; `null` unless a contract was given.
     pub contract: Option<InspectContractResult>,
-    /// The paths in its layers; absent unless `--files` was given.
+    /// The files in the image's layers. Absent unless `--files` was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<Vec<FileEntry>>,
-    /// Only if a rule of trust covers the image.
+    /// The result of verifying the image's signature. Absent unless a trust rule covers the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<InspectSignature>,
 }
 
-/// Who signed an image, or why no signature counts.
+/// Who signed an image, or why no signature was accepted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectSignature {
     pub signer: Option<String>,
@@ -64,14 +64,14 @@ pub struct InspectPlatformImage {
     pub size: Option<u64>,
 }
 
-/// The base image in [`ImageInspectOutput`].
+/// The result of comparing an image with its base image, in [`ImageInspectOutput`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectBase {
     /// The state: `up-to-date`, `outdated` or `unknown`.
     pub state: String,
     /// The reference of the base image, if known.
     pub name: Option<String>,
-    /// The digest that the reference names now.
+    /// The digest that the base image's tag currently points to.
     pub digest: Option<Digest>,
     /// The build time of the newer base image, if outdated and known.
     pub since: Option<Time>,
@@ -79,13 +79,11 @@ pub struct InspectBase {
     pub why: Option<String>,
 }
 
-/// The result of the contract check in [`ImageInspectOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectContractResult {
-    /// The name of the contract.
     pub name: String,
-    /// The verdict; `null` if some rules could not be checked and no rule is known to be broken.
+    /// True if the image satisfies the contract. `null` if some rules could not be checked and no rule is known to be
+    /// broken.
     pub kept: Option<bool>,
-    /// The rules that the image breaks.
     pub violations: Vec<ContractViolation>,
 }

@@ -1,11 +1,12 @@
-//! Information about a reference, in the `--json` format.
+//! Converts the inspection of an image to the `--json` output of `pinnace inspect`.
 
 use crate::image::registry::{BaseStatus, ImageFilesState};
 use crate::report::inspect::{ContractVerdict, InspectionInput, MissingInfo};
 use crate::wire::v1;
 
 impl InspectionInput<'_> {
-    /// Builds the `--json` view. `files` adds the paths that were read.
+    /// Builds the output of `pinnace inspect --json`. If `files` is true, the output includes the image's files,
+    /// provided that they were read.
     pub fn wire(&self, files: bool) -> Result<v1::ImageInspectOutput, MissingInfo> {
         let (named, index, about) = (self.named()?, self.image_info()?, self.shown()?);
         let platforms = self.made()?.into_iter().map(|made| v1::InspectPlatformImage {

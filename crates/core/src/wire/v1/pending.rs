@@ -10,15 +10,16 @@ use crate::report::chart::Chart;
 use crate::report::node_report::NodeReport;
 use crate::time::Time;
 
-/// What is wrong with services or a node, and why.
+/// The output of `pinnace why --json`: what is wrong with services or with a node, and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyOutput {
-    /// The services in trouble and their roots; a service that was named is listed in any case.
+    /// The services that have problems, and the services that cause those problems. A service named on the command line
+    /// is always listed.
     pub services: Vec<PendingService>,
     /// The activity chart, if a stack was named.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chart: Option<Chart>,
-    /// The node that was named instead of a service, with what became of its tasks.
+    /// The node and what happened to its tasks, if the command named a node instead of a service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<WhyNode>,
     /// The running services whose logs were not read.
@@ -26,95 +27,98 @@ pub struct WhyOutput {
     pub unread_logs: Vec<String>,
 }
 
-/// A service in [`WhyOutput`].
+/// The explanation of one service's problems, in [`WhyOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingService {
-    /// The service's name, with the stack's prefix where it has one.
+    /// The service's full name, including any stack prefix.
     pub name: String,
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The reasons of its pending tasks, the most frequent first; empty if none is pending.
+    /// The reasons why the service's tasks are pending, the most frequent first. Empty if no task is pending.
     pub pending: Vec<PendingSentence>,
-    /// All nodes, those nearest to fitting first.
+    /// All nodes, starting with the nodes that come closest to accepting a task of the service.
     pub nodes: Vec<PendingNode>,
-    /// What is not known, or may be out of date.
+    /// Caveats about information that is unknown or may be out of date.
     pub notes: Vec<String>,
-    /// What would help, the most likely first.
+    /// Actions that could get the pending tasks scheduled, the most promising first.
     pub remedies: Vec<PendingRemedy>,
-    /// What is wrong with it and why; absent if there is nothing to say.
+    /// What is wrong with the service, and why. Absent if there is nothing to report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
-    /// What is known around it, whatever the cause is.
+    /// Background facts about the service, which are listed whatever the cause is.
     #[serde(default, skip_serializing_if = "Circumstances::is_empty")]
     pub circumstances: Circumstances,
-    /// What is wrong although its tasks run.
+    /// Problems that the service has even though its tasks are running.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concerns: Vec<Concern>,
-    /// What to do, by its diagnosis and the concerns about it and its servers.
+    /// The recommended next step, based on the diagnosis and on the concerns about the service and the services that it
+    /// depends on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
 }
 
-/// The reason of some pending tasks in [`PendingService`].
+/// One reason why tasks are pending, in [`PendingService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingSentence {
-    /// The number of tasks with this reason.
+    /// The number of tasks that are pending for this reason.
     pub tasks: u64,
-    /// The engine's sentence; empty until it gives one.
+    /// The Docker Engine's message about the pending tasks. Empty until the engine gives a message.
     pub engine: String,
-    /// The same sentence as it follows from `nodes`; empty if no reason is known.
+    /// The equivalent of the Docker Engine's message, as pinnace computes it from the nodes. Empty if no reason is
+    /// known.
     pub computed: String,
-    /// Set unless the engine gives another reason than the computed one.
+    /// False if the Docker Engine gives a different reason than pinnace computed.
     pub agrees: bool,
 }
 
-/// A node in [`PendingService`].
+/// Whether one node can run a task of a [`PendingService`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingNode {
-    /// The host name.
+    /// The node's host name.
     pub node: String,
-    /// The conclusion: `fits`, `unknown`, `refused`, `no-task` or `has-task`.
+    /// Whether the node can take a task: `fits`, `unknown`, `refused`, `no-task` or `has-task`.
     pub verdict: String,
-    /// The conditions, in the order of the scheduler's filters: the engine counts the node by the first refused one.
+    /// The scheduling conditions, in the order of the scheduler's filters. The Docker Engine counts a node under the
+    /// first condition that the node fails.
     pub conditions: Vec<PendingCondition>,
 }
 
-/// A condition in [`PendingNode`].
+/// A scheduling condition, and whether a [`PendingNode`] meets the condition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingCondition {
-    /// The condition: `active`, `4 GiB memory`, `zone==a`.
+    /// What the service requires of a node, such as `active`, `4 GiB memory` or `zone==a`.
     pub condition: String,
-    /// The result: `met`, `refused` or `unknown`.
+    /// Whether the node meets the condition: `met`, `refused` or `unknown`.
     pub state: String,
-    /// What the node has: `drained`, `512 MiB short`.
+    /// The node's actual situation, such as `drained` or `512 MiB short`.
     pub detail: String,
-    /// The missing amount of a resource: billionths of a CPU, bytes, or pieces.
+    /// How much of a resource the node lacks, in billionths of a CPU, bytes or units.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub short: Option<u64>,
 }
 
-/// A remedy in [`PendingService`].
+/// An action that could get the tasks of a [`PendingService`] scheduled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingRemedy {
     /// The kind: `rollback`, `pin-image`, `activate-node` or `other`.
     pub action: String,
-    /// The instruction, with the reason why it helps.
+    /// What to do, and why that would help.
     pub text: String,
-    /// The command that does it; empty if no single command does.
+    /// The command that applies the remedy. Empty if no single command does.
     pub command: String,
 }
 
-// The maintenance of nodes: a part of `pinnace status --json` and `pinnace why NODE --json`.
+// Node maintenance, which is part of `pinnace status --json` and `pinnace why NODE --json`.
 
-/// A condition in which a node takes no new tasks.
+/// A condition that keeps a node from accepting new tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusCondition {
-    /// The condition: `drained`, `paused`, `down`, or another state of the engine.
+    /// The condition: `drained`, `paused`, `down`, or another node state that the Docker Engine reports.
     pub condition: String,
-    /// The time since when it is known; absent if that is not known.
+    /// The earliest time at which the node is known to have been in this condition. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Time>,
-    /// The operator who caused it; absent if that is not known.
+    /// The operator who put the node in this condition. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
     /// The reason that the operator gave; absent without one.
@@ -134,28 +138,26 @@ impl From<&NodeCondition> for StatusCondition {
     }
 }
 
-/// A node that was named to `pinnace why`, with what became of its tasks.
+/// The node in the output of `pinnace why NODE`, and what happened to the node's tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyNode {
-    /// The host name.
     pub hostname: String,
-    /// The conditions in which it takes no new tasks.
+    /// The conditions that keep the node from accepting new tasks.
     pub conditions: Vec<StatusCondition>,
-    /// The tasks that left it because it was drained or is down.
+    /// The tasks that left the node because the node was drained or went down.
     pub moved: Vec<WhyMovedTask>,
-    /// The services that had tasks on it, and miss tasks now.
+    /// The services that had tasks on the node and are still short of tasks.
     pub missing: Vec<WhyMissingTasks>,
-    /// The services of moved tasks that should have several tasks, and now run on one node alone.
+    /// The services that should have several tasks, but run on a single node since their tasks were moved.
     pub on_one_node: Vec<WhyMovedTask>,
-    /// What is wrong with it and why; absent if there is nothing to say.
+    /// What is wrong with the node, and why. Absent if there is nothing to report.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
 }
 
-/// A service with the node that it, or one of its tasks, runs on.
+/// A service whose task was moved, and the node that the task runs on after the move.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyMovedTask {
-    /// The name of the service.
     pub service: String,
     /// The host name of the node; `null` while the task runs nowhere.
     pub node: Option<String>,
@@ -164,11 +166,8 @@ pub struct WhyMovedTask {
 /// A service with fewer running tasks than it should have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WhyMissingTasks {
-    /// The name of the service.
     pub service: String,
-    /// The number of running tasks.
     pub running: u64,
-    /// The number of wanted tasks.
     pub desired: u64,
 }
 

@@ -9,7 +9,7 @@ use crate::report::updates::Level;
 use crate::swarm::GroupKey;
 use crate::wire::without_spec_hashes;
 
-/// The plan of a refresh, and what became of it.
+/// The output of `pinnace refresh --json`: the planned updates and their outcomes.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshOutput<'a> {
     pub cluster: &'a str,
@@ -18,31 +18,31 @@ pub struct RefreshOutput<'a> {
     pub remarks: Vec<RefreshRemark<'a>>,
 }
 
-/// An update of services that move together.
+/// One update in a refresh, which covers services that are updated together.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshUpdate<'a> {
     pub group: &'a GroupKey,
     pub services: Vec<RefreshedService<'a>>,
     /// `planned`, `updated`, `rolled-back`, `not-started` or `unfinished`; with `--undo` also `undone` or `failed`.
     pub outcome: String,
-    /// What happened, unless it is planned or updated.
+    /// An explanation of the outcome. `null` if the outcome is `planned` or `updated`.
     pub why: Option<String>,
-    /// The name of its change, if it began one.
+    /// The name of the change that applied the update. `null` if no change was started.
     pub change: Option<String>,
     pub plan: Value,
 }
 
-/// One of those services, with its images.
+/// A service in a [`RefreshUpdate`], with the old and the new image.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshedService<'a> {
     pub name: &'a str,
     pub from: &'a str,
     pub to: &'a str,
-    /// The versions behind a moving tag, as far as they are known.
+    /// For a moving tag, the old and new versions behind the tag, if known.
     pub versions: Option<&'a crate::plan::TagVersions>,
 }
 
-/// Something that services do not get.
+/// An update that the refresh skipped for some services, with the reason.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshRemark<'a> {
     pub kind: RemarkKind,

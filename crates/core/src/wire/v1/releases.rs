@@ -11,7 +11,7 @@ use crate::timeline::Workload;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleasesOutput {
     pub enabled: bool,
-    /// By group, and then the highest number first.
+    /// The stored releases, sorted by group and then newest first.
     pub releases: Vec<ReleaseEntry>,
     pub skipped: Vec<SkippedEntry>,
 }
@@ -23,7 +23,7 @@ pub struct ReleaseEntry {
     pub at: Option<Time>,
     pub by: String,
     pub runs_now: bool,
-    /// The difference from the release before, in words.
+    /// Descriptions of how this release differs from the previous release.
     pub changes: Vec<String>,
     pub services: Vec<ReleaseEntryService>,
 }
@@ -69,7 +69,7 @@ impl ReleasesOutput {
     }
 }
 
-/// A release that a command has stored.
+/// Identifies a release that the command has just stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptRelease {
     pub group: String,
@@ -80,17 +80,17 @@ pub struct KeptRelease {
 #[derive(Clone, Debug, Serialize)]
 pub struct ReleasesEnabled {
     pub enabled: bool,
-    /// How many are kept for each group.
+    /// How many releases are kept for each group.
     pub keep: usize,
     pub releases: Vec<KeptRelease>,
-    /// The groups that are not known to work yet.
+    /// The groups for which no release was stored, because they are not known to work yet.
     pub not_stored: Vec<String>,
 }
 
-/// The output of `pinnace releases drop --json`, and of `disable`.
+/// The output of `pinnace releases drop --json` and `pinnace releases disable --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct ReleasesRemoved {
-    /// Only `disable` has it.
+    /// Whether releases are still enabled. Present only in the output of `pinnace releases disable`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     pub removed: usize,

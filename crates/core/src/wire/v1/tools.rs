@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::finding::{Code, Finding};
 use crate::text::source_text::ConfigWarning;
 
-/// The findings about a file.
+/// The `--json` output of `pinnace check` for one file or group.
 #[derive(Clone, Debug, Serialize)]
 pub struct CheckOutput<'a, Group, Trust> {
     pub group: Group,
@@ -15,13 +15,13 @@ pub struct CheckOutput<'a, Group, Trust> {
     pub trust: &'a [Trust],
 }
 
-/// The findings about each group of a swarm.
+/// The `--json` output of `pinnace check` for a whole swarm, with the findings of each group.
 #[derive(Clone, Debug, Serialize)]
 pub struct SwarmCheckOutput<'a, Group, Trust> {
     pub groups: Vec<CheckOutput<'a, Group, Trust>>,
 }
 
-/// The explanation of a finding.
+/// The explanation of one finding code, as `pinnace check --explain` prints it.
 #[derive(Clone, Debug, Serialize)]
 pub struct CodeEntry {
     pub code: &'static str,
@@ -32,7 +32,7 @@ pub struct CodeEntry {
     pub source: &'static str,
 }
 
-/// The file that `pinnace config init` has written.
+/// The output of `pinnace config init --json`: the path of the file that was written.
 #[derive(Clone, Debug, Serialize)]
 pub struct ConfigInitOutput {
     pub configuration: String,
@@ -41,7 +41,7 @@ pub struct ConfigInitOutput {
 /// The output of `pinnace config check --json`.
 #[derive(Clone, Debug, Serialize)]
 pub struct ConfigCheckOutput<'a> {
-    /// Null if there is no such file.
+    /// The path of the configuration file. `null` if the file does not exist.
     pub configuration: Option<String>,
     pub mistakes: Vec<ConfigMistake<'a>>,
     pub read_only: bool,
@@ -55,7 +55,7 @@ pub enum ConfigMistake<'a> {
     Unusable { message: &'a str, hint: &'a str },
 }
 
-/// Where pinnace keeps its files.
+/// The paths at which pinnace keeps its configuration and state.
 #[derive(Clone, Debug, Serialize)]
 pub struct ConfigPathsOutput {
     pub configuration: String,

@@ -7,7 +7,7 @@ use super::changes::NewErrorEntry;
 use crate::diagnosis::Diagnosis;
 use crate::swarm::GroupKey;
 
-/// How another tool's deploy has ended.
+/// The output of `pinnace wait --json`: how another tool's deploy ended.
 #[derive(Clone, Debug, Serialize)]
 pub struct WaitOutput {
     pub group: GroupKey,
@@ -16,16 +16,16 @@ pub struct WaitOutput {
     pub failures: Vec<WaitFailure>,
     /// The services whose images were recorded as having worked.
     pub recorded: Vec<String>,
-    /// What `rollback --json` would have printed; null without a rollback.
+    /// The output that `pinnace rollback --json` would have printed. `null` if nothing was rolled back.
     pub rollback: Value,
     pub new_errors: Vec<NewErrorEntry>,
     pub verified: Vec<VerifiedSite>,
-    /// The number of the release that has these specs.
+    /// The number of the release that stores the deployed specs, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<u64>,
 }
 
-/// The answer of a site that had to work.
+/// The result of requesting a URL that had to work after the deploy.
 #[derive(Clone, Debug, Serialize)]
 pub struct VerifiedSite {
     pub url: String,
@@ -33,7 +33,7 @@ pub struct VerifiedSite {
     pub text: String,
 }
 
-/// A service that decided an outcome other than `done`.
+/// A service that caused `pinnace wait` to end with an outcome other than `done`.
 #[derive(Clone, Debug, Serialize)]
 pub struct WaitFailure {
     pub service: String,

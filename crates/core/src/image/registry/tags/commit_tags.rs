@@ -1,4 +1,7 @@
-//! The tags of a repository that have no order of their own. A registry lists no dates, so each has to be read.
+//! Orders commit tags, whose names say nothing about their age.
+//!
+//! A registry lists tags without dates, so the build time of each tag takes a separate lookup. This module decides how
+//! many of those lookups to make.
 
 use std::collections::BTreeSet;
 
@@ -6,23 +9,24 @@ use crate::image::registry::{Build, FactQuery, Facts};
 use crate::reference::ImageRef;
 use crate::reference::commit::{CommitForm, commit_in, names_version};
 
-/// The number of dates in a sample, beside those of what ran and what is in sight.
+/// How many build times a sample reads, in addition to those of the images that ran and of the visible rows.
 const SAMPLE: usize = 30;
-/// The most dates of a repository that are read unasked. The cache on disk holds not many more.
+/// The maximum number of build times that are read by default for one repository. The cache on disk holds only slightly
+/// more.
 const UNASKED: usize = 1000;
 
-/// How many dates are read, where the registry does not say that it counts pulls.
+/// How many commit tags to read build times for, at a registry that reports no pull limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateReach {
     None,
     Sample,
-    /// All that cost nothing.
+    /// Read as many build times as is free: up to 1,000, but only a sample from Docker Hub.
     #[default]
     Usual,
     All,
 }
 
-/// How many of the builds have a known place.
+/// How many of a repository's commit tags have had their build read, out of all that are listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Coverage {
     pub read: usize,
@@ -35,18 +39,19 @@ impl Coverage {
     }
 }
 
-/// The commit tags that matter to a service, as references. New ones come first, and then the last listed: some
-/// registries list in the order of pushes.
+/// The commit tags that are relevant to a service, as image references. Newly added tags come first. The rest are in
+/// reverse order of the listing, because some registries list tags in the order of pushes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommitTags {
     repository: String,
     references: Vec<String>,
-    /// The form of the tag that runs, if that is one of them.
+    /// The form of the running tag, such as `sha-…`. `None` if the running tag is not a commit tag.
     pub(crate) form: Option<CommitForm>,
 }
 
 impl CommitTags {
-    /// Takes those of the form that runs; all for a moving name, and none for a version.
+    /// Selects the commit tags with the same form as the running tag. Selects all commit tags if the running tag is a
+    /// name such as `latest`, and none if the running tag is a version.
     pub fn of(running: &ImageRef, listed: &[String], facts: &Facts) -> Self {
         let tag = running.tag_or_latest();
         let form = CommitForm::of(tag, listed);
@@ -61,12 +66,12 @@ impl CommitTags {
         Self { references: own.into_iter().map(|name| format!("{repository}:{name}")).collect(), repository, form }
     }
 
-    /// Returns the queries for their dates that are not answered.
+    /// Returns the queries for the build times that are still unknown, up to the number that `reach` allows.
     pub fn queries(&self, reach: DateReach, facts: &Facts) -> BTreeSet<FactQuery> {
         let most = match reach {
             DateReach::None => 0,
             DateReach::Sample => SAMPLE,
-            // A mirror hides that each counts as a pull, of which an anonymous address has 100.
+            // A Docker Hub mirror hides that each lookup counts as a pull, and an anonymous address has only 100 pulls.
             DateReach::Usual if ImageRef::parse(&self.repository).is_ok_and(|image| image.host == "docker.io") => {
                 SAMPLE
             }
@@ -76,14 +81,14 @@ impl CommitTags {
         Build::queries(self.references.iter().take(most).map(String::as_str), facts)
     }
 
-    /// Returns the cheapest query whose answer says whether the registry counts pulls, unless that is known.
+    /// Returns the cheapest query that reveals whether the registry limits pulls. `None` if no such query is needed.
     pub(crate) fn probe(&self, facts: &Facts) -> Option<FactQuery> {
         let first = self.references.first().filter(|text| !facts.head(text).answered())?;
         let is_known = facts.has_heard(&ImageRef::parse(first).ok()?.host) || facts.is_listed_locally(&self.repository);
         (!is_known).then(|| FactQuery::Digest(first.clone()))
     }
 
-    /// Returns the tags whose builds were read, the newest first.
+    /// Returns the commit tags whose builds have been read, newest first.
     pub(crate) fn read<'a>(&self, facts: &'a Facts) -> Vec<(&'a str, Build)> {
         let mut found = Vec::new();
         for reference in facts.dated_in(&self.repository) {
@@ -96,7 +101,8 @@ impl CommitTags {
         found
     }
 
-    /// Returns how many of them were read; `None` if that are all. A tag whose image is damaged has no date to wait for.
+    /// Returns how many of the commit tags have been read, or `None` once all have been. Tags whose image is damaged
+    /// count as finished, because their build time will never arrive.
     pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
         let (read, listed) = (self.read(facts).len(), self.references.len());
         let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_pass());

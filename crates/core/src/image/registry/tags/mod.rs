@@ -1,9 +1,19 @@
-//! The tags of a repository as candidates, in the order in which an operator would choose.
+//! Turns a repository's tags into a list of candidates for the operator to choose from, the most likely choice first.
 //!
-//! The version manifest's image for the requested version comes first, then its newer images of the same
-//! major; then the tags of the running variant and precision, and the rest of its family, newest first; then all other tags, family by
-//! family. Commits go by the times of their builds. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
-//! move if it has one.
+//! Start at [`candidates`]. The order is:
+//!
+//! 1. The version manifest's image for the requested version, then the manifest's newer images of the same major
+//!    version.
+//! 2. Tags with the same variant and precision as the running tag, then the rest of that tag's family, newest first. A
+//!    family is the part of a tag that successive releases share, such as `16-alpine`.
+//! 3. All other tags, family by family. Commit tags are ordered by build time.
+//! 4. Images that the manifest lists but the repository does not have.
+//!
+//! Tags that are known to point to the same image become one candidate, which is shown under an immutable tag if it has
+//! one.
+//!
+//! `commit_tags.rs` decides which build times to read, and `typing.rs` filters the candidates by what the operator
+//! types.
 
 mod commit_tags;
 mod typing;
@@ -37,48 +47,47 @@ pub struct CandidateInput<'a> {
     pub ran: &'a [ImageRef],
     /// The images that failed in the services.
     pub failed: &'a [ImageRef],
-    /// The version manifest's proposals, best first.
+    /// The images that the version manifest proposes, best first.
     pub proposals: &'a [ProposedImage],
-    /// Cached registry answers about images.
     pub facts: &'a Facts,
 }
 
-/// An image that an operator can choose.
+/// One row in a list of tags: an image that the operator can choose, with all tags that point to the image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TagCandidate {
-    /// The image as it is inserted into a text: `repository:tag`.
+    /// The reference to insert when the operator chooses this candidate: `repository:tag`.
     pub text: String,
-    /// The shown tag: of several for the same image, one that does not move.
+    /// The tag to display. If the image has several tags, an immutable tag is preferred.
     pub tag: String,
     /// The other tags for the same image.
     pub also: Vec<String>,
     pub digest: Option<Digest>,
     pub build: Option<Build>,
-    /// An estimate whether the tag can move, with its reason.
+    /// A guess at whether the tag can move to another image, with the reason for the guess.
     pub constancy: TagMutability,
-    /// The tag of the image that is known to have named another image before, when the services ran that.
+    /// A tag of this image that pointed to a different image when the services were deployed with the tag.
     pub moved_tag: Option<String>,
     /// The version manifest's proposal, if the image is one.
     pub proposed: Option<ProposedImage>,
-    /// The image's state in the services; `None` if it never ran there.
+    /// Whether the image runs, ran or failed in the services. `None` if the services never had the image.
     pub here: Option<ImageRunState>,
     /// True if the registry lists the tag; `None` if that is not known, and for an image of another repository.
     pub listed: Option<bool>,
-    /// True for an image of another repository than the listed one.
+    /// True if the image is not in the repository whose tags are being listed.
     pub is_elsewhere: bool,
 }
 
-/// The state of a candidate in the services that it is for.
+/// Whether a candidate image runs, ran or failed in the services for which an image is being chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ImageRunState {
     Now,
-    /// The image that should run, but fails.
+    /// The services are set to run the image, but the image fails.
     Failing,
-    /// The tag that runs, while the registry has another image for it now.
+    /// The services run this tag, but the registry has a new digest for the tag.
     Moved,
-    /// An image that failed earlier.
+    /// The image failed in the services earlier.
     Failed,
-    /// An image that ran earlier.
+    /// The image ran in the services earlier.
     Before,
 }
 
@@ -103,12 +112,13 @@ impl TagCandidate {
         self.build.as_ref()?.time
     }
 
-    /// Returns all tags of the image, the shown one first.
+    /// Iterates over all tags of the image, starting with the displayed tag.
     pub fn tags(&self) -> impl Iterator<Item = &str> {
         std::iter::once(self.tag.as_str()).chain(self.also.iter().map(String::as_str))
     }
 
-    /// Returns whether it is this image: by digest if both are known, because tags move; else by tag.
+    /// True if this candidate is `image`. Digests are compared if both are known, because tags can move. Otherwise tags
+    /// are compared.
     pub fn is(&self, image: &ImageRef) -> bool {
         let is_same = match self.digest.as_ref().zip(image.digest.as_ref()) {
             Some((own, other)) => own == other,
@@ -117,7 +127,8 @@ impl TagCandidate {
         is_same && ImageRef::parse(&self.text).is_ok_and(|own| own.same_repository(image))
     }
 
-    /// Returns whether the listed repository is not known to have the image: only the version manifest names it.
+    /// True if only the version manifest lists the image, and the repository being listed is not known to have the
+    /// image.
     pub fn is_upstream(&self) -> bool {
         self.is_elsewhere || self.listed == Some(false)
     }
@@ -128,7 +139,8 @@ impl TagCandidate {
     }
 }
 
-/// Returns the candidates in the order in which an operator would choose; empty for a malformed repository.
+/// Returns a repository's tags as candidates, the operator's most likely choice first. Empty if the repository's name
+/// is malformed.
 pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     let Ok(repository) = ImageRef::parse(source.repository) else { return Vec::new() };
     let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(ParsedTag::of);
@@ -157,7 +169,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
             commit_in(name).is_none_or(|commit| commit != name) && TagScheme::of(name) == Some(TagScheme::ShortDate)
         })
     });
-    // A list is made again for each answer, so a tag of which nothing is known has to be cheap.
+    // The list is rebuilt after every answer, so a tag about which nothing is known must be cheap to process.
     let had = source.runs.iter().chain(source.ran).chain(source.failed).filter_map(|image| image.tag.as_deref());
     let read = source.facts.dated_in(source.repository).into_iter().map(|text| &text[source.repository.len() + 1..]);
     let known_tags: BTreeSet<&str> = had.chain(read).collect();
@@ -165,7 +177,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     let running = source.runs.first().and_then(|image| image.tag.as_deref());
     let form = running.and_then(|tag| CommitForm::of(tag, source.names.unwrap_or_default()));
     for (at, name) in names.clone().filter(|name| !proposed.contains_key(*name)).enumerate() {
-        // A chosen text is written into a document: a registry may list anything as a tag.
+        // Validate each tag: the chosen text is written into a document, and a registry may list anything as a tag.
         let text = [source.repository, name].join(":");
         let row = if known_tags.contains(name.as_str()) {
             source.candidate(text, name)
@@ -205,7 +217,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
 }
 
 impl CandidateInput<'_> {
-    /// Makes the candidate for a listed tag; `None` if the text is no reference.
+    /// Builds the candidate for a tag from the known facts. `None` if `text` is not a valid image reference.
     fn candidate(&self, text: String, tag: &str) -> Option<TagCandidate> {
         let image = ImageRef::parse(&text).ok()?;
         let build = Build::of(&text, self.facts);
@@ -221,14 +233,15 @@ impl CandidateInput<'_> {
         })
     }
 
-    /// Returns whether the services have or had another image by the same tag.
+    /// True if the services have or had the tag of `image` with a digest other than `digest`.
     fn has_moved(&self, image: &ImageRef, digest: Option<&Digest>) -> bool {
         let is_other = |other: &ImageRef| other.digest.as_ref().zip(digest).is_some_and(|(other, now)| other != now);
         let mut known = self.runs.iter().chain(self.ran).chain(self.failed);
         known.any(|other| other.same_repository(image) && other.tag == image.tag && is_other(other))
     }
 
-    /// Compares an image with those of the services: by digest if both are known, because tags move; else by tag.
+    /// Returns whether `image` runs, ran or failed in the services. Digests are compared if both are known, because
+    /// tags can move. Otherwise tags are compared.
     fn here(&self, image: &ImageRef, digest: Option<&Digest>) -> Option<ImageRunState> {
         let stands = |other: &ImageRef| {
             let same_tag = other.tag.is_some() && other.tag == image.tag;
@@ -269,7 +282,6 @@ fn join(first: &mut TagCandidate, other: TagCandidate) {
     }
 }
 
-/// An image that the version manifest proposes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProposedImage {
     /// The image, including its registry.
@@ -287,14 +299,14 @@ impl ProposedImage {
     }
 }
 
-/// The requested versions: those of the pin document, or else those of the running image.
+/// The versions to propose images for. The versions in the pin document take precedence over those of the running
+/// image.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ProposalInput<'a> {
     /// The PostgreSQL version from the pin document, if set.
     pub postgres: Option<&'a str>,
     /// The Spock version from the pin document, if set.
     pub spock: Option<&'a str>,
-    /// The running image, if known.
     pub runs: Option<&'a ImageRef>,
 }
 
@@ -339,9 +351,9 @@ fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInpu
     (asked, manifest.newer_of(component, &version, None))
 }
 
-/// What the order of tags needs to know of one.
+/// The parts of a tag that determine the tag's position in the list of candidates.
 struct ParsedTag {
-    /// What successive releases and their prereleases share.
+    /// The part of the tag that successive releases and their prereleases share, such as `16-alpine`.
     family: String,
     major: Option<u64>,
     scheme: Option<TagScheme>,
@@ -369,41 +381,47 @@ impl ParsedTag {
 
 type NewestFirst<'a> = Reverse<(Option<Place>, NaturalOrder<'a>)>;
 
-/// The time of a build. Of those without one, what ran here comes first, and then the last listed.
+/// The sort key for commit tags: the newest build first. Among tags without a build time, tags that the services had
+/// come first, then the tags that the registry lists last.
 type LatestBuilt = Reverse<(Option<Time>, bool, usize)>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TagRank<'a> {
-    /// A proposal of the version manifest, by its position there.
+    /// An image that the version manifest proposes, ordered by position among the proposals.
     Proposed(usize),
-    /// A tag that fits the operator's pattern for the repository, newest first.
+    /// A tag that matches the repository's pattern in `[tag_patterns]`, newest first.
     Patterned(Reverse<Vec<u64>>),
-    /// A commit in the form of the tag that runs.
+    /// A commit tag with the same form as the running tag, such as `sha-…`.
     KinCommit(LatestBuilt),
-    /// A tag of the major, variant and precision that runs, newest first; a release candidate is older than its release.
+    /// A tag with the same major version, variant and precision as the running tag, newest first. A release candidate
+    /// counts as older than its release.
     Alike(NewestFirst<'a>),
-    /// A tag of the family that runs, newest first.
+    /// A tag of the same family as the running tag, newest first.
     Related(NewestFirst<'a>),
-    /// A tag with a version: the major that runs first, then by major (descending), family and tag (descending).
+    /// Any other version tag. The running major version comes first. The rest are ordered by major version
+    /// (descending), family and tag (descending).
     Versioned(Reverse<bool>, Reverse<u64>, String, NewestFirst<'a>),
-    /// A date, newest first. Where a repository has both, its dates are usually older than its versions.
+    /// A date tag, newest first. If a repository has both dates and versions, the dates are usually older.
     Dated(NewestFirst<'a>),
-    /// A build number, newest first.
+    /// A tag that is a build number, newest first.
     Numbered(NewestFirst<'a>),
-    /// A tag without a version, by family and tag (descending).
+    /// A tag without a version, ordered by family and then by tag (descending).
     Other(String, NewestFirst<'a>),
-    /// Any other commit. There may be thousands, which would hide all that follows.
+    /// Any other commit tag. These rank low because there may be thousands, which would bury every tag after them.
     Commit(LatestBuilt),
-    /// A proposal of the version manifest that the listed repository does not have, by its position there.
+    /// An image that the version manifest proposes but the repository does not have, ordered by position among the
+    /// proposals.
     Upstream(usize),
 }
 
 impl<'a> TagRank<'a> {
-    /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
+    /// Ranks a tag relative to the `running` tag. `has_dates` is true if the repository has date tags with a two-digit
+    /// year, such as `22.04`.
     pub fn of(tag: &'a str, running: Option<&ParsedTag>, has_dates: bool) -> Self {
         let ParsedTag { family, major, scheme, release, place } = ParsedTag::of(tag);
         let age = Reverse((place, NaturalOrder(tag)));
-        // Another major is a larger step than any other build, and a repository may have left its dates for versions.
+        // Another major version is a bigger step than any other build, and a repository may have switched from dates to
+        // versions.
         if scheme != Some(TagScheme::Date)
             && let Some(ParsedTag { release: Some((ours, our_shape)), .. }) =
                 running.filter(|running| running.major == major)
@@ -430,13 +448,14 @@ impl<'a> TagRank<'a> {
     }
 }
 
-/// A text in natural order: numbers compare as numbers, so `17.10` comes after `17.9`, and `v2` compares as `2`.
+/// A string that sorts in natural order: numbers compare as numbers, so `17.10` comes after `17.9`. A leading `v` is
+/// ignored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct NaturalOrder<'a>(pub &'a str);
 
 impl NaturalOrder<'_> {
-    /// Splits the text into parts: numbers as length and digits, so that none overflows; everything else by
-    /// character.
+    /// Splits the text into comparable parts. A number becomes its length and digits, so that long numbers cannot
+    /// overflow. Any other character is a part by itself.
     fn parts(&self) -> impl Iterator<Item = (u8, usize, &str)> {
         let mut rest = self.0.strip_prefix('v').unwrap_or(self.0);
         std::iter::from_fn(move || {
@@ -503,7 +522,7 @@ mod tests {
         Digest::parse(&format!("sha256:{}", digit.to_string().repeat(64))).unwrap()
     }
 
-    /// Stores an image with these tags in the facts.
+    /// Records in `facts` that all of `tags` point to one image.
     fn known(facts: &mut Facts, repository: &str, tags: &[&str], digit: char, created: i64) {
         for tag in tags {
             let value = ResolvedImage::new(digest(digit), None);

@@ -1,4 +1,4 @@
-//! The candidates that a typed text lists, and the one that it stands for.
+//! Filters tag candidates by what the operator has typed, and finds the tag that the typed text selects.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -8,9 +8,11 @@ use crate::image::registry::typed_tag::only_match;
 use crate::reference::commit::{ids_in, names_tag};
 use crate::text::fuzzy::Fuzzy;
 
-/// Returns the indices of the candidates that match the typed text, best first; an empty text matches all, in their order. Its
-/// letters must occur in order, and in a tag with a commit side by side: a long id has almost any digits in order. `whole`: match
-/// the image text, not its tags.
+/// Returns the indices of the candidates that match `typed`, best match first. Empty text matches all candidates in
+/// their original order.
+///
+/// The typed characters must occur in order. In a tag with a commit id they must also be adjacent, because a long id
+/// contains almost any digits in order. If `whole` is true, the full image reference is matched instead of the tags.
 pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<usize> {
     let mut fuzzy = Fuzzy::new(typed);
     if fuzzy.is_empty() {
@@ -19,7 +21,7 @@ pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<us
     let typed = typed.trim();
     let mut score = |tag: &str, text: &str| match ids_in(tag).next() {
         _ if names_tag(typed, tag) => Some(u32::MAX),
-        // These keep their order, which is by age.
+        // These matches share one score, so they stay ordered by age.
         Some(id) if tag.starts_with(typed) || id.starts_with(typed) => Some(u32::MAX - 1),
         Some(_) => text.contains(typed).then_some(0),
         None => fuzzy.score(text),
@@ -37,8 +39,10 @@ pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<us
     found.into_iter().map(|(_, at)| at).collect()
 }
 
-/// Returns the tag that a typed text stands for, with the index of its candidate: the exact one, or in a complete list its only
-/// completion. A commit needs seven digits for that.
+/// Returns the tag that `typed` selects, with the index of the tag's candidate.
+///
+/// An exact match wins. If the list `is_complete`, the only possible completion is accepted too. Completing a commit
+/// requires at least seven digits.
 pub fn taken<'a>(candidates: &'a [TagCandidate], typed: &str, is_complete: bool) -> Option<(usize, &'a str)> {
     let tags = || candidates.iter().enumerate().flat_map(|(at, candidate)| candidate.tags().map(move |tag| (at, tag)));
     let exact = tags().find(|(_, tag)| *tag == typed);
@@ -56,10 +60,10 @@ mod tests {
 
     use super::*;
 
-    /// With few digits, many tags resemble each other.
+    /// A pattern for test tags. The alphabet is small so that many tags resemble each other.
     const TAG: &str = "(sha-|main-)?[a1]{7,12}|1\\.[12]\\.[12](-a1)?|latest|a1";
 
-    /// Returns whether a tag continues what was typed, or the two have one commit.
+    /// True if `tag` starts with `typed`, or both have the same commit.
     fn completes(typed: &str, tag: &str) -> bool {
         let (own_prefix, digits) = typed.rsplit_once('-').unwrap_or(("", typed));
         let (prefix, commit) = tag.rsplit_once('-').unwrap_or(("", tag));
